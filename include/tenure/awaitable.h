@@ -2,8 +2,7 @@
 // Coroutines: `co_await` for every call that has a callback form. Only http/awaitable.h includes
 // this header.
 //
-//   const tenure::LockOptions options{.wait = absl::Seconds(5)};
-//   absl::StatusOr<tenure::LockGuard> guard = co_await tenure::co::Lock(mutex, options);
+//   absl::StatusOr<tenure::LockGuard> guard = co_await tenure::co::Lock(mutex, {.wait = 5s});
 //   absl::StatusOr<tenure::Leadership> lead = co_await tenure::co::Campaign(election);
 //   absl::Status given_back = co_await tenure::co::Await<absl::Status>(
 //       [&](auto done) { guard->Unlock(absl::Seconds(5), std::move(done)); });
@@ -20,10 +19,6 @@
 // kCancelled. Destroying a waiting coroutine also cancels its wait. A lock that is granted
 // afterwards is released. Do not destroy a coroutine while another thread may resume it: use Via(),
 // and destroy the coroutine on the executor's thread.
-//
-// Options must be named variables. Functions for Await and Via may capture only by reference. The
-// reason is a bug in GCC 12, which copies some temporaries of a co_await expression bit by bit and
-// destroys them twice. Code that would trigger the bug does not compile.
 #ifndef TENURE_AWAITABLE_H_
 #define TENURE_AWAITABLE_H_
 
@@ -36,6 +31,7 @@
 #include <string>
 #include <type_traits>
 #include <utility>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
@@ -48,8 +44,10 @@
 #include "tenure/internal/asio_operation.h"
 #include "tenure/internal/cancellation.h"
 #include "tenure/kept_locks.h"
+#include "tenure/lock_set.h"
 #include "tenure/mutex.h"
 #include "tenure/observer.h"
+#include "tenure/semaphore.h"
 #include "tenure/session.h"
 #include "tenure/work_group.h"
 
@@ -88,11 +86,8 @@ class [[nodiscard]] Awaitable {
   // Returns this call, changed so that the coroutine always resumes through `executor`, even if the
   // answer comes at once. An answer that comes after the coroutine was destroyed does not use
   // `executor`. `executor` must not block or throw.
-  template <typename Post>
-  Awaitable Via(Post executor) && {
-    static_assert(std::is_trivially_destructible_v<Post> || std::is_same_v<Post, Executor>,
-                  "capture by reference, or pass an Executor: see the head of this file");
-    start_ = [start = std::move(start_), executor = Executor(std::move(executor))](
+  Awaitable Via(Executor executor) && {
+    start_ = [start = std::move(start_), executor = std::move(executor)](
                  const CancellationPtr& cancellation, Done done) mutable {
       std::move(start)(cancellation, [cancellation, executor = std::move(executor),
                                       done = std::move(done)](T value) mutable {
@@ -192,145 +187,135 @@ class [[nodiscard]] Awaitable {
 //       [&](auto cancel, auto done) { store.Wait(key, {.cancel = cancel}, std::move(done)); });
 template <typename T, typename StartCall>
 Awaitable<T> Await(StartCall start) {
-  static_assert(std::is_trivially_destructible_v<StartCall>,
-                "capture by reference: see the head of this file");
   using Done = typename Awaitable<T>::Done;
-  if constexpr (std::is_invocable_v<const StartCall&, Done>) {
-    return Awaitable<T>([start](Done done) { start(std::move(done)); });
+  if constexpr (std::is_invocable_v<StartCall, Done>) {
+    return Awaitable<T>(std::move(start));
   } else {
-    return Awaitable<T>(std::stop_token(), [start](std::stop_token cancel, Done done) {
-      start(std::move(cancel), std::move(done));
-    });
+    return Awaitable<T>(std::stop_token(), std::move(start));
   }
 }
 
-// Calls handle.Lock(options), for a Mutex or a SharedMutex. `options` must be a named variable, and
-// is copied.
-template <typename Handle, typename Options>
-  requires std::is_same_v<std::remove_const_t<Options>, LockOptions>
-Awaitable<absl::StatusOr<LockGuard>> Lock(Handle handle, Options& options) {
-  using Result = absl::StatusOr<LockGuard>;
-  return Awaitable<Result>(options.cancel, [handle = std::move(handle), options = options](
-                                               std::stop_token&& cancel, auto done) mutable {
-    options.cancel = std::move(cancel);
-    handle.Lock(std::move(options), std::move(done));
+namespace internal {
+
+// Calls `start(options, done)`, with the coroutine's cancellation joined to `options.cancel`.
+template <typename T, typename Options, typename StartCall>
+Awaitable<T> AwaitWithOptions(Options options, StartCall start) {
+  std::stop_token cancel = options.cancel;
+  return Awaitable<T>(std::move(cancel), [options = std::move(options), start = std::move(start)](
+                                             std::stop_token&& joined, auto done) mutable {
+    options.cancel = std::move(joined);
+    start(std::move(options), std::move(done));
   });
 }
+
+}  // namespace internal
+
+// Each function below awaits the call of the same name, and has that call's options, result, errors
+// and cost. It keeps copies of its arguments, unless its comment says otherwise.
+
+// Takes a Mutex, or a SharedMutex exclusively.
 template <typename Handle>
-Awaitable<absl::StatusOr<LockGuard>> Lock(Handle handle) {
-  const LockOptions options;
-  return Lock(std::move(handle), options);
+Awaitable<absl::StatusOr<LockGuard>> Lock(Handle handle, LockOptions options = {}) {
+  return internal::AwaitWithOptions<absl::StatusOr<LockGuard>>(
+      std::move(options), [handle = std::move(handle)](LockOptions joined, auto done) {
+        handle.Lock(std::move(joined), std::move(done));
+      });
 }
 
-// Calls locks.Lock(name, options).
-template <typename Options>
-  requires std::is_same_v<std::remove_const_t<Options>, LockOptions>
-Awaitable<absl::StatusOr<LockGuard>> Lock(const KeptLocks& locks, TextArg name, Options& options) {
-  using Result = absl::StatusOr<LockGuard>;
-  return Awaitable<Result>(options.cancel, [locks, name = std::string(name), options = options](
-                                               std::stop_token&& cancel, auto done) mutable {
-    options.cancel = std::move(cancel);
-    locks.Lock(name, std::move(options), std::move(done));
-  });
-}
-inline Awaitable<absl::StatusOr<LockGuard>> Lock(const KeptLocks& locks, TextArg name) {
-  const LockOptions options;
-  return Lock(locks, name, options);
+inline Awaitable<absl::StatusOr<LockGuard>> Lock(const KeptLocks& locks, TextArg name,
+                                                 LockOptions options = {}) {
+  return internal::AwaitWithOptions<absl::StatusOr<LockGuard>>(
+      std::move(options), [locks, name = std::string(name)](LockOptions joined, auto done) {
+        locks.Lock(name, std::move(joined), std::move(done));
+      });
 }
 
-template <typename Options>
-  requires std::is_same_v<std::remove_const_t<Options>, CampaignOptions>
-Awaitable<absl::StatusOr<Leadership>> Campaign(Election election, Options& options) {
-  using Result = absl::StatusOr<Leadership>;
-  return Awaitable<Result>(options.cancel, [election = std::move(election), options = options](
-                                               std::stop_token&& cancel, auto done) mutable {
-    options.cancel = std::move(cancel);
-    election.Campaign(std::move(options), std::move(done));
-  });
+inline Awaitable<absl::StatusOr<LockGuard>> LockShared(SharedMutex mutex,
+                                                       LockOptions options = {}) {
+  return internal::AwaitWithOptions<absl::StatusOr<LockGuard>>(
+      std::move(options), [mutex = std::move(mutex)](LockOptions joined, auto done) {
+        mutex.LockShared(std::move(joined), std::move(done));
+      });
 }
-inline Awaitable<absl::StatusOr<Leadership>> Campaign(Election election) {
-  const CampaignOptions options;
-  return Campaign(std::move(election), options);
+
+// Takes all of `locks` or none. `handle` is a Coordinator or a Session.
+template <typename Handle>
+Awaitable<absl::StatusOr<LockSetGuard>> AcquireAll(Handle handle, std::vector<LockInSet> locks,
+                                                   AcquireAllOptions options = {}) {
+  return internal::AwaitWithOptions<absl::StatusOr<LockSetGuard>>(
+      std::move(options), [handle = std::move(handle), locks = std::move(locks)](
+                              AcquireAllOptions joined, auto done) mutable {
+        handle.AcquireAll(std::move(locks), std::move(joined), std::move(done));
+      });
+}
+
+// Takes permits of `semaphore`.
+inline Awaitable<absl::StatusOr<LockGuard>> Acquire(Semaphore semaphore,
+                                                    AcquireOptions options = {}) {
+  return internal::AwaitWithOptions<absl::StatusOr<LockGuard>>(
+      std::move(options), [semaphore = std::move(semaphore)](AcquireOptions joined, auto done) {
+        semaphore.Acquire(std::move(joined), std::move(done));
+      });
+}
+
+inline Awaitable<absl::StatusOr<Leadership>> Campaign(Election election,
+                                                      CampaignOptions options = {}) {
+  return internal::AwaitWithOptions<absl::StatusOr<Leadership>>(
+      std::move(options), [election = std::move(election)](CampaignOptions joined, auto done) {
+        election.Campaign(std::move(joined), std::move(done));
+      });
 }
 
 // Begins an operation or returns its outcome. Execute has no coroutine form. Instead, await Begin,
 // carry out the operation, and then call Attempt::Complete through Await.
-template <typename Options>
-  requires std::is_same_v<std::remove_const_t<Options>, BeginOptions>
-Awaitable<absl::StatusOr<Begun>> Begin(IdempotencyStore store, TextArg key, TextArg fingerprint,
-                                       Options& options) {
-  using Result = absl::StatusOr<Begun>;
-  return Awaitable<Result>(
-      options.cancel,
-      [store = std::move(store), key = std::string(key), fingerprint = std::string(fingerprint),
-       options = options](std::stop_token&& cancel, auto done) mutable {
-        options.cancel = std::move(cancel);
-        store.Begin(key, fingerprint, std::move(options), std::move(done));
+inline Awaitable<absl::StatusOr<Begun>> Begin(IdempotencyStore store, TextArg key,
+                                              TextArg fingerprint, BeginOptions options = {}) {
+  return internal::AwaitWithOptions<absl::StatusOr<Begun>>(
+      std::move(options), [store = std::move(store), key = std::string(key),
+                           fingerprint = std::string(fingerprint)](BeginOptions joined, auto done) {
+        store.Begin(key, fingerprint, std::move(joined), std::move(done));
       });
 }
-inline Awaitable<absl::StatusOr<Begun>> Begin(IdempotencyStore store, TextArg key,
-                                              TextArg fingerprint) {
-  const BeginOptions options;
-  return Begin(std::move(store), key, fingerprint, options);
-}
 
-template <typename Options>
-  requires std::is_same_v<std::remove_const_t<Options>, SessionOptions>
-Awaitable<absl::StatusOr<Session>> OpenSession(Coordinator coordinator, Options& options) {
-  using Result = absl::StatusOr<Session>;
-  return Awaitable<Result>(options.cancel,
-                           [coordinator = std::move(coordinator), options = options](
-                               std::stop_token&& cancel, auto done) mutable {
-                             options.cancel = std::move(cancel);
-                             coordinator.OpenSession(std::move(options), std::move(done));
-                           });
-}
-inline Awaitable<absl::StatusOr<Session>> OpenSession(Coordinator coordinator) {
-  const SessionOptions options;
-  return OpenSession(std::move(coordinator), options);
+inline Awaitable<absl::StatusOr<Session>> OpenSession(Coordinator coordinator,
+                                                      SessionOptions options = {}) {
+  return internal::AwaitWithOptions<absl::StatusOr<Session>>(
+      std::move(options), [coordinator = std::move(coordinator)](SessionOptions joined, auto done) {
+        coordinator.OpenSession(std::move(joined), std::move(done));
+      });
 }
 
 // `observer` must live until the coroutine resumes. Destroying it ends the wait with kCancelled.
-inline Awaitable<absl::StatusOr<News>> Next(Observer& observer, DurationArg wait,
-                                            const std::stop_token& cancel) {
+inline Awaitable<absl::StatusOr<News>> Next(Observer& observer,
+                                            DurationArg wait = absl::InfiniteDuration(),
+                                            const std::stop_token& cancel = {}) {
   return Awaitable<absl::StatusOr<News>>(
       cancel, [&observer, wait](const std::stop_token& joined, auto done) {
         observer.Next(wait, joined, std::move(done));
       });
 }
-inline Awaitable<absl::StatusOr<News>> Next(Observer& observer,
-                                            DurationArg wait = absl::InfiniteDuration()) {
-  const std::stop_token never;
-  return Next(observer, wait, never);
-}
 
 // Like Next for an Observer.
-inline Awaitable<absl::StatusOr<GroupDescription>> Next(GroupObserver& observer, DurationArg wait,
-                                                        const std::stop_token& cancel) {
+inline Awaitable<absl::StatusOr<GroupDescription>> Next(GroupObserver& observer,
+                                                        DurationArg wait = absl::InfiniteDuration(),
+                                                        const std::stop_token& cancel = {}) {
   return Awaitable<absl::StatusOr<GroupDescription>>(
       cancel, [&observer, wait](const std::stop_token& joined, auto done) {
         observer.Next(wait, joined, std::move(done));
       });
 }
-inline Awaitable<absl::StatusOr<GroupDescription>> Next(
-    GroupObserver& observer, DurationArg wait = absl::InfiniteDuration()) {
-  const std::stop_token never;
-  return Next(observer, wait, never);
-}
 
 // Is a member of `group` until the call is cancelled; see the callback form of WorkGroup::Run.
-// `work` typically starts a coroutine that takes the Partition by value. `options` and `work` must
-// be named variables, and are copied. After Asio's cancellation, the member leaves and the result
-// is OK. Cancel and await this call before you destroy what `work` uses.
-template <typename Options, typename Work>
-  requires std::is_same_v<std::remove_const_t<Options>, WorkOptions>
-Awaitable<absl::Status> Run(WorkGroup group, Options& options, Work& work) {
-  return Awaitable<absl::Status>(options.cancel, [group = std::move(group), options = options,
-                                                  work = std::decay_t<Work>(work)](
-                                                     std::stop_token&& cancel, auto done) mutable {
-    options.cancel = std::move(cancel);
-    group.Run(std::move(options), std::move(work), std::move(done));
-  });
+// `work` typically starts a coroutine that takes the Partition by value. After Asio's cancellation,
+// the member leaves and the result is OK. Cancel and await this call before you destroy what `work`
+// uses.
+template <typename Work>
+Awaitable<absl::Status> Run(WorkGroup group, WorkOptions options, Work work) {
+  return internal::AwaitWithOptions<absl::Status>(
+      std::move(options),
+      [group = std::move(group), work = std::move(work)](WorkOptions joined, auto done) mutable {
+        group.Run(std::move(joined), std::move(work), std::move(done));
+      });
 }
 
 // Waits until partition.stop() fires. The result is OK then, and kCancelled if the wait is

@@ -2,6 +2,7 @@
 // waiting coroutine is destroyed.
 #include "tenure/awaitable.h"
 
+#include <chrono>
 #include <coroutine>
 #include <exception>
 #include <functional>
@@ -116,6 +117,49 @@ TEST_F(AwaitableTest, ResumesThroughTheGivenExecutor) {
   EXPECT_TRUE(taking.handle.done());
   EXPECT_OK(got);
   taking.handle.destroy();
+}
+
+TEST_F(AwaitableTest, CallsOfTheManualTakeALockASetAndPermits) {
+  const auto take = [](Coordinator coordinator) -> Coroutine {
+    using namespace std::chrono_literals;
+#include "blocks/await_locks_and_permits.inc"
+    EXPECT_OK(guard);
+    EXPECT_EQ(both.ok() ? both->size() : 0, 2u) << both.status();
+    EXPECT_OK(permits);
+    EXPECT_TRUE(absl::IsAborted(coordinator.semaphore("uploads", 8).TryAcquire(7).status()));
+    EXPECT_OK(coordinator.semaphore("uploads", 8).TryAcquire(6));
+  };
+  const Coroutine taking = take(rival_);
+  EXPECT_TRUE(taking.handle.done());
+  taking.handle.destroy();
+}
+
+TEST_F(AwaitableTest, SetsPermitsAndSharesWaitForTheHolderOrUntilTheyAreCancelled) {
+  const Session session = Open();
+  std::vector<Guard> held;
+  held.push_back(Lock(rival_, "in the set"));
+  held.push_back(Lock(rival_, "shared"));
+  held.push_back(rival_.semaphore("permits", 2).TryAcquire(2));
+  std::vector<absl::StatusCode> codes;
+  const auto await = [](auto call, std::vector<absl::StatusCode>* ended) -> Coroutine {
+    ended->push_back((co_await call).status().code());
+  };
+  const std::stop_source cancel;
+  std::vector<Coroutine> waits;
+  for (const std::stop_token& token : {cancel.get_token(), std::stop_token()}) {
+    waits.push_back(
+        await(co::AcquireAll(session, {{"free"}, {"in the set"}}, {.cancel = token}), &codes));
+    waits.push_back(
+        await(co::LockShared(session.shared_mutex("shared"), {.cancel = token}), &codes));
+    waits.push_back(await(co::Acquire(session.semaphore("permits", 2), {.cancel = token}), &codes));
+  }
+  EXPECT_TRUE(codes.empty());
+  std::stop_source(cancel).request_stop();
+  EXPECT_EQ(std::exchange(codes, {}), std::vector(3, absl::StatusCode::kCancelled));
+  held.clear();
+  world_.RunFor(absl::Seconds(1));
+  EXPECT_EQ(codes, std::vector(3, absl::StatusCode::kOk));
+  for (const Coroutine& wait : waits) wait.handle.destroy();
 }
 
 TEST_F(AwaitableTest, AwaitableThatIsNeverAwaitedSendsNothing) {

@@ -3,12 +3,15 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <coroutine>
+#include <exception>
 #include <memory>
 #include <string>
 #include <utility>
 
 #include "conformance/conformance.h"
 #include "gmock/gmock.h"
+#include "tenure/awaitable.h"
 #include "tenure/errors.h"
 #include "tenure/mutex.h"
 #include "tenure/session.h"
@@ -64,6 +67,37 @@ TEST_P(Conformance, EachCallHasACallbackForm) {
   session->Close(kPatience, closed.Callback());
   EXPECT_OK(closed.Get());
   EXPECT_EQ(session->state(), SessionState::kClosed);
+}
+
+// A coroutine that starts at once, and frees itself at its end.
+struct Detached {
+  struct promise_type {
+    Detached get_return_object() { return {}; }
+    std::suspend_never initial_suspend() noexcept { return {}; }
+    std::suspend_never final_suspend() noexcept { return {}; }
+    void return_void() {}
+    void unhandled_exception() { std::terminate(); }
+  };
+};
+
+// The strings are on the heap, so the address sanitizer finds a temporary that is destroyed twice.
+TEST_P(Conformance, CoroutinesTakeTemporaryOptionsAndFunctionsThatOwnMemory) {
+  using Description = absl::StatusOr<LockDescription>;
+  const auto lock_and_inspect = [](Mutex mutex, auto done) -> Detached {
+    const Guard guard =
+        co_await co::Lock(mutex, {.wait = kPatience, .value = std::string(100, 'v')});
+    EXPECT_OK(guard);
+    done(co_await co::Await<Description>(
+        [mutex](auto inspected) { mutex.Inspect(kPatience, std::move(inspected)); }));
+  };
+  Guard held = two().mutex("a").Lock();
+  ASSERT_OK(held);
+  Awaited<Description> inspected;
+  lock_and_inspect(one().mutex("a"), inspected.Callback());
+  ASSERT_OK(held->Unlock(kPatience));
+  const Description seen = inspected.Get();
+  ASSERT_OK(seen);
+  EXPECT_EQ(seen->holder.value, std::string(100, 'v'));
 }
 
 // A blocking call inside a callback would deadlock, so it returns kFailedPrecondition.

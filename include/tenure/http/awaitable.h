@@ -3,8 +3,6 @@
 #ifndef TENURE_HTTP_AWAITABLE_H_
 #define TENURE_HTTP_AWAITABLE_H_
 
-#include <stop_token>
-#include <type_traits>
 #include <utility>
 
 #include "tenure/awaitable.h"
@@ -14,21 +12,17 @@
 
 namespace tenure::co {
 
-// Gives the response to send. `request`, `handler` and `options` must be named variables. They are
-// copied. Cancelling acts as http::Options::cancel does.
+// Gives the response to send. It keeps copies of its arguments. Cancelling acts as
+// http::Options::cancel does.
 //
 // `handler(finish)` typically starts a coroutine on your executor. Via and With do not change where
 // `handler` itself runs. It can outlast a destroyed coroutine, so it must own what it uses.
-template <typename Request, typename Handler, typename Options>
-  requires std::is_same_v<std::remove_const_t<Options>, http::Options>
-Awaitable<http::Response> RunIdempotent(Coordinator coordinator, Request& request, Handler& handler,
-                                        Options& options) {
-  return Awaitable<http::Response>(
-      options.cancel, [coordinator = std::move(coordinator), request = request,
-                       handler = http::AsyncHandler(handler),
-                       options = options](std::stop_token&& cancel, auto done) mutable {
-        options.cancel = std::move(cancel);
-        http::RunIdempotentAsync(coordinator, request, std::move(handler), std::move(options),
+inline Awaitable<http::Response> RunIdempotent(Coordinator coordinator, http::Request request,
+                                               http::AsyncHandler handler, http::Options options) {
+  return internal::AwaitWithOptions<http::Response>(
+      std::move(options), [coordinator = std::move(coordinator), request = std::move(request),
+                           handler = std::move(handler)](http::Options joined, auto done) mutable {
+        http::RunIdempotentAsync(coordinator, request, std::move(handler), std::move(joined),
                                  std::move(done));
       });
 }

@@ -271,9 +271,8 @@ Task<absl::Status> Reader::Status() {
       status.locks += InUse(queue);
       return true;
     };
-    KeyRange locks = context_.keys.NamesFrom({ObjectKind::kLock, ""});
-    const absl::Status counted =
-        co_await Scan(std::move(locks), /*keys_only=*/true, std::move(count));
+    const absl::Status counted = co_await Scan(context_.keys.NamesFrom({ObjectKind::kLock, ""}),
+                                               /*keys_only=*/true, std::move(count));
     if (!counted.ok()) co_return counted;
   }
   const absl::StatusOr<MemberListResponse> members = co_await context_.client.ListMembers(retry_);

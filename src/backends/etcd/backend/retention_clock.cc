@@ -49,8 +49,8 @@ Task<absl::StatusOr<bool>> RetentionClock::TryToRead(RetryState& retry) {
   Client& client = context_.client;
   const std::string key = context_.keys.clock();
   const Instant asked_at = context_.loop.Now();
-  const Txn read{.success = {etcd::Read({key})}};
-  const absl::StatusOr<TxnResponse> before = co_await client.Run(read, retry);
+  const absl::StatusOr<TxnResponse> before =
+      co_await client.Run({.success = {etcd::Read({key})}}, retry);
   if (!before.ok()) co_return before.status();
   const KeyValue* const stored = FirstKey(*before, 0);
   const ClockState state = stored == nullptr ? ClockState() : ValueOf<ClockState>(*stored);
@@ -78,8 +78,7 @@ Task<absl::StatusOr<bool>> RetentionClock::TryToRead(RetryState& retry) {
   // Records expire only by stored time, because a new leader takes away the rest.
   Reading reading{state.time_s, next->time_s, asked_at};
   if (state.term != term || state.remaining_s != next->remaining_s) {
-    const Txn store = Storing(*next);
-    const absl::StatusOr<TxnResponse> written = co_await client.Run(store, retry);
+    const absl::StatusOr<TxnResponse> written = co_await client.Run(Storing(*next), retry);
     const bool succeeded = written.ok() && written->succeeded;
     // Until the key has this term, a late reading of an earlier one can add any amount of time.
     if (!succeeded && state.term != term) {
@@ -103,8 +102,7 @@ Task<absl::Status> RetentionClock::Start(ClockState state, RetryState& retry) {
   const LeaseId former = std::exchange(state.clock_lease, lease->id);
   state.remaining_s = 0;  // the first answer adds no time
   state.term = 0;
-  const Txn store = Storing(state);
-  const absl::StatusOr<TxnResponse> written = co_await context_.client.Run(store, retry);
+  const absl::StatusOr<TxnResponse> written = co_await context_.client.Run(Storing(state), retry);
   // Neither lease would ever expire. A write that is still under way can set neither of them.
   const KeyValue* const other =
       written.ok() && !written->succeeded ? FirstKey(*written, 0) : nullptr;

@@ -22,8 +22,8 @@ absl::StatusOr<Meta> MetaOf(const KeyValue* kv) {
 
 Task<absl::StatusOr<TxnResponse>> SessionOpener::ReadMeta(RetryState& retry) {
   const std::string key = context_.keys.meta();
-  const Txn read{.success = {Read({key})}};
-  absl::StatusOr<TxnResponse> response = co_await context_.client.Run(read, retry);
+  absl::StatusOr<TxnResponse> response =
+      co_await context_.client.Run({.success = {Read({key})}}, retry);
   if (!response.ok() || FirstKey(*response, 0) != nullptr) co_return response;
   // This key stays for good, so it must not get into a stranger's etcd.
   const OneCluster::Seen seen{response->header, key};

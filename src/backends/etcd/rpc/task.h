@@ -1,7 +1,4 @@
 // Coroutines that run on one Loop. Destroying a coroutine cancels all that it awaits.
-//
-// Pass only variables and the results of calls to what is awaited. GCC 12 destroys a temporary
-// aggregate or lambda in a co_await expression twice (GCC bugs 99576 and 100611).
 #ifndef TENURE_BACKENDS_ETCD_RPC_TASK_H_
 #define TENURE_BACKENDS_ETCD_RPC_TASK_H_
 
