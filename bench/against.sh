@@ -1,6 +1,6 @@
 #!/bin/bash
 # Prepares another build of Tenure for `bench/run.sh --against`, and prints the directory of its programs. That directory
-# has the other build's `tenure`, and today's load programs linked with the other build's library.
+# has the other build's `tenure`, and today's load programs linked with the other build's library. It must be 0.7.0 or later.
 #
 #   bench/against.sh COMMIT      builds and installs that commit with the preset `package`, unless it has done so before
 #   bench/against.sh DIRECTORY   uses the package that is installed with this prefix
@@ -31,6 +31,8 @@ package=$(find "$prefix" -path '*/pkgconfig/tenure-all.pc' -print -quit)
 [ -n "$package" ] && [ -x "$prefix/bin/tenure" ] ||
   { echo "bench/against.sh: $prefix lacks bin/tenure or tenure-all.pc; give the prefix of cmake --install" >&2; exit 64; }
 export PKG_CONFIG_PATH=${package%/*}${PKG_CONFIG_PATH:+:$PKG_CONFIG_PATH}
+pkg-config --atleast-version=0.7.0 tenure-all ||
+  { echo "bench/against.sh: $other is older than 0.7.0; give that release or a later commit" >&2; exit 64; }
 libraries=(tenure-all absl_flags absl_flags_parse absl_synchronization)
 read -ra compile_flags < <(pkg-config --cflags "${libraries[@]}")
 read -ra link_flags < <(pkg-config --libs "${libraries[@]}")
@@ -38,15 +40,11 @@ read -ra link_flags < <(pkg-config --libs "${libraries[@]}")
 mkdir -p "$out"
 cd "$root"
 for file in load_main tenure_client; do
-  $(command -v ccache) "${CXX:-c++}" -std=c++20 -O3 -DNDEBUG -I. "${compile_flags[@]}" -c "bench/load/$file.cc" -o "$out/$file.o"
+  $(command -v ccache) "${CXX:-c++}" -std=c++23 -O3 -DNDEBUG -I. "${compile_flags[@]}" -c "bench/load/$file.cc" -o "$out/$file.o"
 done
 "${CXX:-c++}" "$out/load_main.o" "$out/tenure_client.o" -o "$out/tenure_load" "${link_flags[@]}"
-if [ -e "$prefix/include/tenure/elector.h" ]; then  # the first releases have no Elector
-  "${CXX:-c++}" -std=c++20 -O3 -DNDEBUG "${compile_flags[@]}" bench/load/replica_main.cc -o "$out/tenure_driven_replica" "${link_flags[@]}"
-  "${CXX:-c++}" -std=c++20 -O3 -DNDEBUG -Isrc "${compile_flags[@]}" bench/overload/offer_main.cc src/cli/bench/load.cc \
-    -o "$out/tenure_offer" "${link_flags[@]}"
-fi
-rm -f "$out/has_http2"
-[ ! -e "$prefix/include/tenure/network_options.h" ] || touch "$out/has_http2"  # for tenure_compare
+"${CXX:-c++}" -std=c++23 -O3 -DNDEBUG "${compile_flags[@]}" bench/load/replica_main.cc -o "$out/tenure_driven_replica" "${link_flags[@]}"
+"${CXX:-c++}" -std=c++23 -O3 -DNDEBUG -Isrc "${compile_flags[@]}" bench/overload/offer_main.cc src/cli/bench/load.cc \
+  -o "$out/tenure_offer" "${link_flags[@]}"
 ln -sf "$prefix/bin/tenure" "$out/tenure"
 echo "$out"

@@ -13,7 +13,7 @@
 #   bench/run.sh --rebalance      measures joins and leaves of work groups (--times=N, default 10); writes no file
 #   bench/run.sh --overload       offers up to four times the capacity (--seconds=8, --rounds=3), and writes only overload.svg;
 #                                 --against=COMMIT adds that commit's members and client
-#   bench/run.sh --languages      times a lock cycle in C++20, C, C++17 and Python (--rounds=N, default 15); writes no file
+#   bench/run.sh --languages      times a lock cycle in C++, C, C++17 and Python (--rounds=N, default 15); writes no file
 #   bench/run.sh --postgres       compares the kit for PostgreSQL with a plain table of keys, with its data in /var/tmp; writes no file
 #   bench/run.sh --keys=N         fills three members with disks with N idempotency keys, and disturbs them; writes no file
 #

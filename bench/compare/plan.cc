@@ -254,10 +254,8 @@ std::vector<System> NetworkSystems(const PlanOptions& options) {
     }
     const bool is_tenure = system.client == "tenure";
     if (is_tenure && !options.against.empty()) {
-      // bench/against.sh creates this file. The first releases have only gRPC.
-      const bool http2 =
-          system.options.http2 && std::filesystem::exists(options.against + "/has_http2");
-      System other = Against(Tenure(options.bin, http2, system.options.disk), options);
+      System other =
+          Against(Tenure(options.bin, system.options.http2, system.options.disk), options);
       system.references.push_back(other.name);
       if (std::none_of(systems.begin(), systems.end(),
                        [&](const System& one) { return one.name == other.name; }))

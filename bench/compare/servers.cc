@@ -49,8 +49,7 @@ TenureServers::TenureServers(const Options& options) {
     command.insert(command.end(), {options.bin + "/tenure", "serve", StrCat("--id=", name),
                                    "--cluster=" + cluster});
     command.insert(command.end(), options.flags.begin(), options.flags.end());
-    // gRPC is the default, and earlier releases lack this flag.
-    if (options.http2) command.emplace_back("--transport=http2");
+    command.emplace_back(options.http2 ? "--transport=http2" : "--transport=grpc");
     if (options.disk) command.push_back(StrCat("--data=", directory(), "/", name));
     if (!options.certificates.empty()) {
       command.insert(command.end(), {StrCat("--tls-cert=", tls, name, ".pem"),

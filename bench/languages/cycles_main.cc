@@ -26,12 +26,12 @@ int Measure(int cycles, const auto& cycle) {
 
 int main(int argc, char** argv) {
   if (argc != 4) {
-    std::cerr << "usage: tenure_cycles C++20|C|C++17 URI CYCLES\n";
+    std::cerr << "usage: tenure_cycles C++|C|C++17 URI CYCLES\n";
     return 64;
   }
   const std::string language = argv[1];
   const int cycles = std::atoi(argv[3]);
-  if (language == "C++20") {
+  if (language == "C++") {
     const tenure::Coordinator coordinator = tenure::Open(argv[2]).value();
     return Measure(cycles, [&] {
       absl::StatusOr<tenure::LockGuard> guard = coordinator.mutex("bench").Lock();

@@ -12,7 +12,7 @@ from typing import Any
 import members
 import tenure
 
-LANGUAGES = ["C++20", "C", "C++17", "Python", "asyncio"]
+LANGUAGES = ["C++", "C", "C++17", "Python", "asyncio"]
 
 
 async def python_cycle_us(uri: str, cycles: int, asynchronous: bool) -> float:
@@ -38,9 +38,9 @@ def report(title: str, programs: str, uri: str, rounds: int, cycles: int) -> Non
                 float(subprocess.check_output([f"{programs}/tenure_cycles", language, uri, str(cycles)]))
                 if language.startswith("C") else
                 asyncio.run(python_cycle_us(uri, min(cycles, 3000), language == "asyncio")))
-    print(f"{title}: median µs of a cycle, and its ratio to C++20 (quartiles)")
+    print(f"{title}: median µs of a cycle, and its ratio to C++ (quartiles)")
     for language, own in times_us.items():
-        low, middle, high = statistics.quantiles([each / base for each, base in zip(own, times_us["C++20"])])
+        low, middle, high = statistics.quantiles([each / base for each, base in zip(own, times_us["C++"])])
         print(f"  {language:8} {statistics.median(own):8.2f}  {middle:6.2f} ({low:.2f} to {high:.2f})")
 
 

@@ -1,5 +1,5 @@
-// The Client for Tenure. bench/against.sh also compiles this file with the headers of earlier
-// commits, so it checks for each header that the release e97468a lacks.
+// The Client for Tenure. bench/against.sh also compiles this file with the headers of an earlier
+// commit.
 #include <chrono>
 #include <functional>
 #include <memory>
@@ -9,27 +9,15 @@
 
 #include "bench/load/client.h"
 #include "tenure/grpc/process.h"
-#include "tenure/tenure.h"
-#if __has_include("tenure/kept_locks.h")
 #include "tenure/kept_locks.h"
-#endif
-#if __has_include("tenure/replica.h")
 #include "tenure/replica.h"
-#endif
+#include "tenure/tenure.h"
 
 namespace tenure::bench {
 namespace {
 
 void RequireOk(const absl::Status& status) {
   if (!status.ok()) Fail(status.ToString());
-}
-
-void SetSecretFile(auto& options, const std::string& path) {
-  if constexpr (requires { options.secret_file; }) {
-    options.secret_file = path;
-  } else {
-    Fail("this version of Tenure has no secrets");
-  }
 }
 
 // Keeps one lock cycle in flight.
@@ -82,16 +70,12 @@ class TenureClient final : public Client {
     if (keep.count() == 0)
       return
           [this](const std::string& name) { RequireOk(coordinator_.mutex(name).Lock().status()); };
-#ifdef TENURE_KEPT_LOCKS_H_
     const KeptLocks locks(coordinator_, {.keep = absl::FromChrono(keep)});
     return [locks](const std::string& name) {
       absl::StatusOr<LockGuard> guard = locks.Lock(name);
       RequireOk(guard.status());
       locks.Keep(*std::move(guard));
     };
-#else
-    Fail("this version of Tenure keeps no locks");
-#endif
   }
 
   void Execute(const std::string& key) override {
@@ -139,27 +123,20 @@ std::unique_ptr<Client> NewTenureClient(const EmbeddedMember& member) {
                         .assert_new = true,
                         .priority = member.leads ? 1u : 0u};
   options.listen = member.listen;
-  if (!member.secret_file.empty()) SetSecretFile(options, member.secret_file);
+  options.secret_file = member.secret_file;
   if (!member.certificates.empty()) {
     options.tls_cert = member.certificates + "/" + member.id + ".pem";
     options.tls_key = member.certificates + "/" + member.id + ".key";
     options.tls_ca = member.certificates + "/ca.pem";
     options.require_tls = true;
   }
-#if __has_include("tenure/network_options.h")  // it came with the choice of transport
   if (member.http2) options.transport = TransportKind::kHttp2;
-#else
-  if (member.http2) Fail("this version of Tenure has no transport http2");
-#endif
-#ifdef TENURE_REPLICA_H_
   if (member.replica) {
     static const absl::StatusOr<Replica> replica =
         StartReplica({.member = std::move(options), .read_environment = false});
     RequireOk(replica.status());
     return std::make_unique<TenureClient>(replica->coordinator());
   }
-#endif
-  if (member.replica) Fail("this version of Tenure has no replicas");
   absl::StatusOr<std::unique_ptr<Member>> started = StartMember(std::move(options));
   RequireOk(started.status());
   return std::make_unique<TenureClient>(*std::move(started), member.leads);

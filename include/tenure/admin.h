@@ -71,7 +71,6 @@ class Admin {
   // holders.
   //   kInvalidArgument  The cluster waits after a recovery, which has RecoverOptions::assert_new.
   //                     Or a new cluster has replaced the one that this call reached first
-  //   kUnimplemented    A member still runs a program without machine version 3
   absl::Status InitCluster(DurationArg timeout = absl::Seconds(30)) const;
   void InitCluster(DurationArg timeout, absl::AnyInvocable<void(absl::Status) &&> done) const;
   // Adds a member, which votes when it has caught up. First start that member with a list that
@@ -131,7 +130,7 @@ class Admin {
                     absl::AnyInvocable<void(absl::Status) &&> done) const;
   // Sets the quota of a client or of a prefix of names (docs/operate/security.md). A quota
   // without any limit removes that quota. Clients keep what they already hold. kUnimplemented: the
-  // coordinator is `memory:`, or the cluster is still at machine version 1.
+  // coordinator is `memory:`.
   absl::Status SetQuota(Quota quota, DurationArg timeout = absl::Seconds(5)) const;
   void SetQuota(Quota quota, DurationArg timeout,
                 absl::AnyInvocable<void(absl::Status) &&> done) const;
@@ -142,7 +141,6 @@ class Admin {
   // Changes the cluster's limits (docs/operate/operating.md), all or none, and returns all limits
   // with their use. Status shows them too. Needs no session, and is safe to repeat.
   //   kInvalidArgument  A value is not allowed; the message says why
-  //   kUnimplemented    A member still runs a program without machine version 3
   // A `ttl_max_ns` above the leader's MemberOptions::ttl_max is not allowed.
   absl::StatusOr<LimitList> SetLimits(ClusterLimits limits,
                                       DurationArg timeout = absl::Seconds(5)) const;
@@ -156,7 +154,6 @@ class Admin {
                  absl::AnyInvocable<void(absl::StatusOr<LockList>) &&> done) const;
   // Lists the holders of one lock or semaphore, or of all whose names begin with a prefix. Each
   // sharer is one entry. Each page is linearizable by itself.
-  //   kUnimplemented  The cluster's leader runs a program without machine version 3
   absl::StatusOr<HolderList> ListHolders(HolderQuery query,
                                          DurationArg timeout = absl::Seconds(5)) const;
   void ListHolders(HolderQuery query, DurationArg timeout,
@@ -174,20 +171,18 @@ class Admin {
   // Reads one page of the cluster's history (history.h). For the next page, set `query.after` to
   // the page's `next`. Linearizable, except that what a new leader does first appears a moment
   // later.
-  //   kUnimplemented  A member still runs a program without machine version 3
   absl::StatusOr<HistoryPage> ReadHistory(HistoryQuery query = {},
                                           DurationArg timeout = absl::Seconds(5)) const;
   void ReadHistory(HistoryQuery query, DurationArg timeout,
                    absl::AnyInvocable<void(absl::StatusOr<HistoryPage>) &&> done) const;
   // Replaces the history's settings, and returns them. Needs no session, and is safe to repeat.
   //   kInvalidArgument  A value is not allowed; the message says why
-  //   kUnimplemented    A member still runs a program without machine version 3
   absl::StatusOr<HistorySettings> SetHistory(HistorySettings settings,
                                              DurationArg timeout = absl::Seconds(5)) const;
   void SetHistory(HistorySettings settings, DurationArg timeout,
                   absl::AnyInvocable<void(absl::StatusOr<HistorySettings>) &&> done) const;
   // Like SetHistory, but changes only what `change` names. So callers that act at the same time do
-  // not undo each other's changes. It needs machine version 4.
+  // not undo each other's changes.
   absl::StatusOr<HistorySettings> ChangeHistory(HistoryChange change,
                                                 DurationArg timeout = absl::Seconds(5)) const;
   void ChangeHistory(HistoryChange change, DurationArg timeout,

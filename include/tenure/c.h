@@ -45,7 +45,7 @@ extern "C" {
 // The release of the loaded library, such as "0.8.0".
 const char* tenure_version(void);
 
-// A wait or a timeout without a limit. Unlike in C++20, a negative wait is refused.
+// A wait or a timeout without a limit. Unlike in the C++ API, a negative wait is refused.
 #define TENURE_FOREVER INT64_MAX
 
 // ---- Bytes

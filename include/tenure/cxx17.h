@@ -34,7 +34,7 @@
 namespace tenure::cxx17 {
 
 // Any std::chrono::duration, rounded up to milliseconds. Beyond 100,000 years, it is
-// kForever. Unlike in C++20, a negative `wait` is refused.
+// kForever. Unlike in the C++ API, a negative `wait` is refused.
 class Duration {
  public:
   template <typename Rep, typename Period>
@@ -145,7 +145,7 @@ inline tenure_slice Slice(std::string_view text) { return {text.data(), text.siz
 inline std::string Text(tenure_slice slice) { return {slice.data, slice.size}; }
 
 // No limit becomes 0, which an earlier library accepts too. A limit of zero is refused, as in
-// C++20.
+// the C++ API.
 inline std::int64_t HoldLimitMs(Duration limit) {
   if (limit.ms() == TENURE_FOREVER) return 0;
   return limit.ms() == 0 ? -1 : limit.ms();

@@ -1,4 +1,4 @@
-// The phases of one run of a member. docs/internals/architecture.md has the diagram.
+// The phases of one run of a member. src/member/README.md has the diagram.
 #ifndef TENURE_MEMBER_LIFE_CYCLE_H_
 #define TENURE_MEMBER_LIFE_CYCLE_H_
 

@@ -74,8 +74,9 @@ struct Schemes {
 
 absl::Status NotInLibrary(absl::string_view part) {
   if (!LinkedGrpcParts().linked) {
-    return absl::UnimplementedError(absl::StrCat("tenure::replica and the C library have no ", part,
-                                                 " part: in C++20, link tenure::all instead"));
+    return absl::UnimplementedError(
+        absl::StrCat("tenure::replica and the C library have no ", part,
+                     " part: with the C++ API, link tenure::all instead"));
   }
   return MissingPart(part);
 }

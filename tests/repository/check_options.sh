@@ -1,5 +1,5 @@
 #!/bin/bash
-# Checks the fields of each struct of options in the C++20 headers. A duration must take std::chrono too. Each field needs
+# Checks the fields of each struct of options in the C++ headers. A duration must take std::chrono too. Each field needs
 # a default, or else -Wextra warns of a designated initialiser that leaves it out.
 #
 #   tests/repository/check_options.sh [ROOT]

@@ -21,10 +21,6 @@ class ABSL_SCOPED_LOCKABLE ScopedLock {
 
   void lock() ABSL_EXCLUSIVE_LOCK_FUNCTION() { lock_.lock(); }
   void unlock() ABSL_UNLOCK_FUNCTION() { lock_.unlock(); }
-  // For the point where paths meet, of which only some have unlocked.
-  void UnlockIfHeld() {
-    if (lock_.owns_lock()) lock_.unlock();
-  }
 
  private:
   std::unique_lock<Lockable> lock_;

@@ -1,6 +1,7 @@
 // A condition variable whose timeouts do not follow the wall clock. Those of
-// std::condition_variable do if the C library lacks pthread_cond_clockwait, as glibc before 2.30
-// does (GCC bug 41861). A step back of that clock would then stop a Loop's timers.
+// std::condition_variable do if libstdc++ was built without pthread_cond_clockwait (GCC bug 41861).
+// That holds for conda-forge's GCC 16 on any glibc, and for each GCC on glibc before 2.30. A step
+// back of the wall clock would then stop a Loop's timers.
 #ifndef TENURE_BASE_THREADS_STEADY_CONDITION_H_
 #define TENURE_BASE_THREADS_STEADY_CONDITION_H_
 

@@ -347,8 +347,6 @@ absl::Status StreamTransport::OnPeerHello(Incoming& incoming, const wire::PeerHe
                                       .to_name = hello.from_name},
                       frame);
   });
-  // Tells the peer that this member sends keep-alives. A busy stream would never show that.
-  incoming.stream->outgoing().AppendKeepAlive();
   incoming.stream->FlushSoon();
   return_paths_[hello.from_name] = {incoming.peer, incoming.stream};
   // Closes earlier streams of the same peer incarnation, because the peer no longer uses them.
