@@ -139,6 +139,13 @@ class Instant {
   constexpr std::int64_t LeaderElapsedNs(Instant since) const {
     return std::min(boottime_ns_ - since.boottime_ns_, monotonic_raw_ns_ - since.monotonic_raw_ns_);
   }
+  // The same two, as durations.
+  constexpr absl::Duration HolderElapsed(Instant since) const {
+    return absl::Nanoseconds(HolderElapsedNs(since));
+  }
+  constexpr absl::Duration LeaderElapsed(Instant since) const {
+    return absl::Nanoseconds(LeaderElapsedNs(since));
+  }
 
   // True once either clock has reached `deadline`. So timers fire early rather than late.
   constexpr bool Reached(Instant deadline) const {

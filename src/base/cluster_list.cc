@@ -24,7 +24,7 @@ constexpr std::size_t kMemberNameBytesMax = 64;
 
 bool IsMemberName(absl::string_view name) {
   return !name.empty() && name.size() <= kMemberNameBytesMax &&
-         std::all_of(name.begin(), name.end(), [](char c) {
+         std::ranges::all_of(name, [](char c) {
            return absl::ascii_isalnum(static_cast<unsigned char>(c)) || c == '-' || c == '_' ||
                   c == '.';
          });
@@ -73,8 +73,7 @@ absl::StatusOr<std::vector<Peer>> ParseClusterList(absl::string_view text) {
                                                    " members; at most ", kMembersMax,
                                                    " are supported"));
   }
-  std::sort(members.begin(), members.end(),
-            [](const Peer& a, const Peer& b) { return a.name < b.name; });
+  std::ranges::sort(members, {}, &Peer::name);
   for (std::size_t i = 0; i < members.size(); ++i) {
     for (std::size_t j = 0; j < i; ++j) {
       if (members[i].name == members[j].name) {

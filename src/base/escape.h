@@ -31,7 +31,7 @@ inline bool IsPrintable(std::uint32_t code) {
   static constexpr std::pair<std::uint32_t, std::uint32_t> kUnprintable[] = {
       {0x0, 0x1f},      {0x7f, 0x9f},     {0xad, 0xad},     {0x61c, 0x61c},   {0x200b, 0x200f},
       {0x2028, 0x202e}, {0x2060, 0x206f}, {0xfeff, 0xfeff}, {0xfff9, 0xfffb}, {0xe0000, 0xe007f}};
-  return std::none_of(std::begin(kUnprintable), std::end(kUnprintable), [code](const auto& range) {
+  return std::ranges::none_of(kUnprintable, [code](const auto& range) {
     return code >= range.first && code <= range.second;
   });
 }

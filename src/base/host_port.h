@@ -36,7 +36,7 @@ struct HostPort {
   }
   // True for a host name, an IPv4 address, or an IPv6 address in brackets.
   bool HasValidHost() const {
-    return !host.empty() && std::all_of(host.begin(), host.end(), [this](char c) {
+    return !host.empty() && std::ranges::all_of(host, [this](char c) {
       return absl::ascii_isalnum(static_cast<unsigned char>(c)) || c == '-' || c == '_' ||
              c == '.' || (bracketed && (c == ':' || c == '%'));
     });

@@ -62,8 +62,7 @@ class NumberedTable {
     const std::size_t guess = slots_.size() - 1 - (slots_.back().number - number);
     if (guess < slots_.size() && slots_[guess].number == number) return guess;
     const auto before = [number](const Slot& slot) { return slot.number < number; };
-    return static_cast<std::size_t>(std::partition_point(slots_.begin(), slots_.end(), before) -
-                                    slots_.begin());
+    return static_cast<std::size_t>(std::ranges::partition_point(slots_, before) - slots_.begin());
   }
 
   std::vector<Slot> slots_;

@@ -15,7 +15,7 @@ Tallies::Tallies(std::shared_ptr<MetricSink> sink, MetricLabels common)
     : sink_(std::move(sink)), common_(std::move(common)) {}
 
 MetricLabels Tallies::Prepare(const MetricInfo& metric, MetricLabels labels) {
-  if (std::find(described_.begin(), described_.end(), &metric) == described_.end()) {
+  if (!std::ranges::contains(described_, &metric)) {
     described_.push_back(&metric);
     sink_->Describe(metric);
   }

@@ -48,7 +48,7 @@ class Tallies {
    public:
     void Observe(double value) {
       sum_ += value;
-      ++counts_[std::lower_bound(bounds_.begin(), bounds_.end(), value) - bounds_.begin()];
+      ++counts_[std::ranges::lower_bound(bounds_, value) - bounds_.begin()];
     }
     // Observes a duration in seconds.
     void ObserveNs(std::int64_t ns) {

@@ -17,8 +17,8 @@ namespace tenure::c {
 namespace {
 
 static_assert(TENURE_C_VERSION == TENURE_VERSION);
-static_assert(TENURE_KIND_UNCERTAIN == static_cast<int>(ErrorKind::kUncertain));
-static_assert(TENURE_UNAUTHENTICATED == static_cast<int>(absl::StatusCode::kUnauthenticated));
+static_assert(TENURE_KIND_UNCERTAIN == std::to_underlying(ErrorKind::kUncertain));
+static_assert(TENURE_UNAUTHENTICATED == std::to_underlying(absl::StatusCode::kUnauthenticated));
 
 thread_local const void* callback_owner = nullptr;
 

@@ -19,7 +19,7 @@
 namespace tenure::c {
 namespace {
 
-static_assert(TENURE_LOG_ERROR == static_cast<int>(LogRecord::Level::kError));
+static_assert(TENURE_LOG_ERROR == std::to_underlying(LogRecord::Level::kError));
 
 tenure_open_options OpenDefaults() {
   const SessionOptions defaults;
@@ -59,7 +59,7 @@ absl::Status ApplySettings(const tenure_replica_options& given, ReplicaOptions& 
   for (std::size_t i = 0; arguments.ok() && i < given.settings_count; ++i) {
     const std::string name(arguments.Text(given.settings[i].name, "name"));
     const std::string value(arguments.Text(given.settings[i].value, "value"));
-    if (std::ranges::find(table, name, &config::Setting::name) == table.end()) {
+    if (!std::ranges::contains(table, name, &config::Setting::name)) {
       arguments.Refuse(Shown(name).c_str(),
                        "is no setting of a replica: see docs/reference/configuration.md");
     } else if (!values.try_emplace(name, config::Value{value, name}).second) {

@@ -70,7 +70,7 @@ void SendInit(const std::shared_ptr<Backend>& backend, absl::StatusOr<Reply> ans
     return std::move(done)(absl::UnimplementedError(absl::StrCat(
         "a member runs an older program, so the wait can only end by itself: ", status->message)));
   }
-  const absl::Duration passed = absl::Nanoseconds(backend->loop().Now().HolderElapsedNs(start));
+  const absl::Duration passed = backend->loop().Now().HolderElapsed(start);
   backend->Call(std::move(command), {.timeout = timeout - passed, .insist = true},
                 ToVerdict(std::move(done)));
 }

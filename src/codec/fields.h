@@ -81,7 +81,7 @@ constexpr std::uint32_t Tag(int number, WireType type) {
 inline constexpr std::uint64_t kContinuationBits = 0x8080'8080'8080'8080;
 // Converts between the host's order of bytes and the wire's.
 constexpr std::uint64_t LittleEndian(std::uint64_t word) {
-  return std::endian::native == std::endian::little ? word : __builtin_bswap64(word);
+  return std::endian::native == std::endian::little ? word : std::byteswap(word);
 }
 
 // Inlines functions that take a field number, so that the number becomes a constant. Off in

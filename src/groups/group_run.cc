@@ -128,8 +128,8 @@ void GroupRun::OnOverdue(std::uint32_t number, std::weak_ptr<Ownership> ownershi
 }
 
 bool GroupRun::IsDraining(std::uint32_t number) const {
-  return std::any_of(leaving_.begin(), leaving_.end(),
-                     [number](const auto& earlier) { return earlier->Has(number); });
+  return std::ranges::any_of(leaving_,
+                             [number](const auto& earlier) { return earlier->Has(number); });
 }
 
 void GroupRun::OnDrained() {

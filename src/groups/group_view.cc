@@ -115,8 +115,8 @@ void GroupView::UpdateShares() {
         {{note.failed, !note.steady, note.steady ? entry.tie_rank : place.second}, &entry});
   }
   if (by_notes) {
-    std::stable_sort(sharing.begin(), sharing.end(),
-                     [](const auto& a, const auto& b) { return a.first < b.first; });
+    std::ranges::stable_sort(sharing,
+                             [](const auto& a, const auto& b) { return a.first < b.first; });
   }
   std::vector<std::uint32_t> weights;
   std::vector<MemberNote> notes;
@@ -182,8 +182,7 @@ GroupDescription GroupView::Describe() const {
 }
 
 std::string GroupView::WhyUnowned(const GroupDescription& group) {
-  if (std::find(group.owners.begin(), group.owners.end(), PartitionOwner()) == group.owners.end())
-    return "";
+  if (!std::ranges::contains(group.owners, PartitionOwner())) return "";
   if (group.members.empty()) return "the group has no member";
   std::size_t shared_out = 0;
   for (const GroupMember& member : group.members) shared_out += member.share;
@@ -192,9 +191,8 @@ std::string GroupView::WhyUnowned(const GroupDescription& group) {
                         " partitions, because each has a limit or no room for more: add a member, "
                         "or raise a limit");
   }
-  const auto lacking =
-      std::find_if(group.members.begin(), group.members.end(),
-                   [](const GroupMember& each) { return each.owned < each.share; });
+  const auto lacking = std::ranges::find_if(
+      group.members, [](const GroupMember& each) { return each.owned < each.share; });
   if (lacking == group.members.end()) return "they are moving";
   return absl::StrCat(
       lacking->label, " owns ", lacking->owned, " of its share of ", lacking->share,

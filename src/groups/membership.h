@@ -132,9 +132,7 @@ class Membership : public LoopObject<Membership> {
   void Restart(std::uint32_t number);
   // Lets the others see what the rules say now.
   void UpdateNote();
-  absl::Duration Since(Instant then) const {
-    return absl::Nanoseconds(loop().Now().HolderElapsedNs(then));
-  }
+  absl::Duration Since(Instant then) const { return loop().Now().HolderElapsed(then); }
   void OnOverdue(std::uint32_t number);
   // Gives a lost partition up, although its work goes on.
   void Abandon(std::uint32_t number);

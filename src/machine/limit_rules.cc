@@ -124,8 +124,8 @@ absl::Status ChangeLimits(const ClusterLimits& changes, Limits& limits) {
 
 std::string HowToRaise(std::uint32_t version, std::uint64_t Limits::* field) {
   if (version < kLimitsVersion) return "";
-  const auto* const rule = std::find_if(std::begin(kLimitRules), std::end(kLimitRules),
-                                        [field](const LimitRule& r) { return r.field == field; });
+  const auto* const rule =
+      std::ranges::find_if(kLimitRules, [field](const LimitRule& r) { return r.field == field; });
   Require(rule != std::end(kLimitRules), "an operator can set each limit that refuses a command");
   return absl::StrCat(". An operator can raise the limit",
                       rule->max == kNoLimit ? "" : absl::StrCat(" up to ", rule->max),

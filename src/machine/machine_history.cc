@@ -32,10 +32,10 @@ void Machine::Impl::Run(const Command& command, const SetHistory& set, Reply& re
   HistorySettings settings = set.settings;
   if (set.keeps_bytes) settings.bytes_max = present.bytes_max;
   for (const std::string& prefix : present.prefixes) {
-    if (set.keeps_prefixes && std::ranges::find(set.removed, prefix) == set.removed.end())
+    if (set.keeps_prefixes && !std::ranges::contains(set.removed, prefix))
       settings.prefixes.push_back(prefix);
   }
-  std::sort(settings.prefixes.begin(), settings.prefixes.end());
+  std::ranges::sort(settings.prefixes);
   settings.prefixes.erase(std::unique(settings.prefixes.begin(), settings.prefixes.end()),
                           settings.prefixes.end());
   if (const absl::Status valid = CheckHistorySettings(settings, core.limits.name_bytes_max);

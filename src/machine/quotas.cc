@@ -30,7 +30,7 @@ bool IsDnsName(absl::string_view name) {
   if (!absl::StrContains(name, '.') || absl::StrContains(name, "..")) return false;
   absl::ConsumePrefix(&name, "*.");
   return !name.empty() && name.front() != '.' && name.back() != '.' &&
-         std::all_of(name.begin(), name.end(), [](unsigned char c) {
+         std::ranges::all_of(name, [](unsigned char c) {
            return absl::ascii_isalnum(c) || c == '-' || c == '_' || c == '.';
          });
 }
@@ -50,7 +50,7 @@ const Quota* QuotaOf(absl::Span<const Quota> quotas, absl::string_view client) {
 }
 
 const QuotaUse* UseOfPrefix(absl::Span<const QuotaUse> uses, const Quota& quota) {
-  const auto* const same = std::find_if(uses.begin(), uses.end(), [&quota](const QuotaUse& use) {
+  const auto* const same = std::ranges::find_if(uses, [&quota](const QuotaUse& use) {
     return use.quota.of_names && use.quota.whose == quota.whose;
   });
   return same == uses.end() ? nullptr : same;
@@ -63,11 +63,11 @@ std::string Describe(const Quota& quota, absl::string_view client) {
 }
 
 bool Quotas::Has(const Quota& quota) const {
-  return std::binary_search(all.begin(), all.end(), quota, Before);
+  return std::ranges::binary_search(all, quota, Before);
 }
 
 bool Quotas::Set(const Quota& quota) {
-  const auto place = std::lower_bound(all.begin(), all.end(), quota, Before);
+  const auto place = std::ranges::lower_bound(all, quota, Before);
   const bool there = Has(quota);
   const bool limits =
       quota.sessions != 0 || quota.locks != 0 || quota.bytes != 0 || quota.commands_per_second != 0;
@@ -148,8 +148,8 @@ std::string Quotas::NoRoom(const Limit& limit, const std::string& client, std::u
     why = check(*own, used == clients_.end() ? Quota() : used->second, more);
   }
   for (std::size_t i = 0; i < all.size() && why.empty(); ++i) {
-    const auto covered = std::count_if(
-        names.begin(), names.end(), [&](absl::string_view name) { return Covers(all[i], name); });
+    const auto covered =
+        std::ranges::count_if(names, [&](absl::string_view name) { return Covers(all[i], name); });
     why = check(all[i], names_[i], static_cast<std::uint64_t>(covered));
   }
   return why;

@@ -10,7 +10,7 @@
 namespace tenure::member {
 
 std::size_t CountVoters(const ClusterStatus& status) {
-  return std::count_if(status.members.begin(), status.members.end(), Votes);
+  return std::ranges::count_if(status.members, Votes);
 }
 
 absl::Status CheckMajorityWithout(const MemberId& id, const ClusterStatus& of_leader) {

@@ -1,5 +1,6 @@
 #include "tenure/member_options.h"
 
+#include <algorithm>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -13,8 +14,7 @@ namespace tenure {
 absl::Status ValidateMemberOptions(const MemberOptions& options) {
   const absl::StatusOr<std::vector<Peer>> members = ParseClusterList(options.cluster);
   if (!members.ok()) return members.status();
-  if (std::none_of(members->begin(), members->end(),
-                   [&](const Peer& peer) { return peer.name == options.id; })) {
+  if (std::ranges::none_of(*members, [&](const Peer& peer) { return peer.name == options.id; })) {
     return absl::InvalidArgumentError(absl::StrCat(
         "this member's id is \"", options.id, "\", which the cluster's list \"", options.cluster,
         "\" does not name: give it one of those. A further copy of a service can be a client: see "

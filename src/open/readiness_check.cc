@@ -140,7 +140,7 @@ Coordinator ReadinessCheck::cluster() const {
 }
 
 absl::Duration ReadinessCheck::time_left() const {
-  const absl::Duration passed = absl::Nanoseconds(ReadMonotonicClocks().HolderElapsedNs(start_));
+  const absl::Duration passed = ReadMonotonicClocks().HolderElapsed(start_);
   return std::max(2 * timeout_ - passed, absl::ZeroDuration());
 }
 

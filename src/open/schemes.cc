@@ -96,7 +96,7 @@ absl::Status RegisterScheme(Scheme scheme) {
   Schemes& schemes = Schemes::OfProcess();
   const std::lock_guard lock(schemes.mutex);
   if (scheme.name == "tenure" || scheme.name == "memory" ||
-      std::ranges::count(schemes.all, scheme.name, &Scheme::name) > 0)
+      std::ranges::contains(schemes.all, scheme.name, &Scheme::name))
     return absl::AlreadyExistsError(absl::StrCat("the scheme ", scheme.name, " is taken"));
   schemes.all.push_back(std::move(scheme));
   return absl::OkStatus();

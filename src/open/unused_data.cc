@@ -23,8 +23,8 @@ bool RecordsRemoval(const Recovered& stored) {
   const auto visit = [&](const std::shared_ptr<const raft::Configuration>& configuration) {
     if (configuration == nullptr) return;
     was_named |= configuration->Find(stored.self) != nullptr;
-    stays = std::ranges::count(configuration->voters, stored.self, &raft::Server::id) > 0 ||
-            std::ranges::count(configuration->learners, stored.self, &raft::Server::id) > 0;
+    stays = std::ranges::contains(configuration->voters, stored.self, &raft::Server::id) ||
+            std::ranges::contains(configuration->learners, stored.self, &raft::Server::id);
   };
   visit(stored.trimmed_configuration);
   for (const raft::Entry& entry : stored.entries) {

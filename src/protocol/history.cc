@@ -2,12 +2,13 @@
 
 #include <cstddef>
 #include <iterator>
+#include <utility>
 
 namespace tenure {
 
 const char* HistoryName(HistorySubject subject) {
   constexpr const char* kNames[] = {"lock", "election", "operation", "session", "cluster"};
-  static_assert(std::size(kNames) == static_cast<std::size_t>(HistorySubject::kCluster) + 1);
+  static_assert(std::size(kNames) == std::to_underlying(HistorySubject::kCluster) + 1);
   const auto index = static_cast<std::size_t>(subject);
   return index < std::size(kNames) ? kNames[index] : "unknown";
 }
@@ -17,7 +18,7 @@ const char* HistoryName(HistoryEvent event) {
       "granted",        "released",   "handed_over",       "closed",         "expired", "lapsed",
       "broken",         "taken_over", "ended_by_recovery", "delay_ended",    "started", "recovered",
       "leader_elected", "stalled",    "members_changed",   "setting_changed"};
-  static_assert(std::size(kNames) == static_cast<std::size_t>(HistoryEvent::kSettingChanged) + 1);
+  static_assert(std::size(kNames) == std::to_underlying(HistoryEvent::kSettingChanged) + 1);
   const auto index = static_cast<std::size_t>(event);
   return index < std::size(kNames) ? kNames[index] : "unknown";
 }

@@ -56,8 +56,8 @@ class Durable {
   // The write that makes the log durable up to `index`. 0 if it is durable already.
   WriteId WriteFor(Index index) const {
     if (index <= index_) return 0;
-    auto it = std::partition_point(under_way_.begin(), under_way_.end(),
-                                   [index](const Write& write) { return write.last < index; });
+    auto it = std::ranges::partition_point(
+        under_way_, [index](const Write& write) { return write.last < index; });
     return it == under_way_.end() ? 0 : it->id;
   }
 

@@ -75,8 +75,7 @@ void Log::TrimThrough(Index index) {
   Require(index <= last_index(), "a trim ends within the log");
   const Slot& last = slots_[index - base_.index - 1];
   const std::size_t total = last.total;
-  auto in_force = std::upper_bound(configurations_.begin(), configurations_.end(), index,
-                                   [](Index i, const InForce& c) { return i < c.since; });
+  auto in_force = std::ranges::upper_bound(configurations_, index, {}, &InForce::since);
   configurations_.erase(configurations_.begin(), std::prev(in_force));
   configurations_.front().since = index;
   const auto count = static_cast<std::ptrdiff_t>(index - base_.index);
@@ -93,15 +92,13 @@ void Log::Reset(Base base) {
 }
 
 const std::shared_ptr<const Configuration>& Log::ConfigurationAt(Index index) const {
-  auto after = std::upper_bound(configurations_.begin(), configurations_.end(), index,
-                                [](Index i, const InForce& c) { return i < c.since; });
+  auto after = std::ranges::upper_bound(configurations_, index, {}, &InForce::since);
   return std::prev(after)->configuration;
 }
 
 bool Log::NamesVoterSince(Index index, const MemberId& id) const {
   const auto names = [&id](const std::vector<Server>& servers) {
-    return std::any_of(servers.begin(), servers.end(),
-                       [&id](const Server& server) { return server.id == id; });
+    return std::ranges::any_of(servers, [&id](const Server& server) { return server.id == id; });
   };
   for (auto it = configurations_.rbegin(); it != configurations_.rend(); ++it) {
     if (names(it->configuration->voters) || names(it->configuration->voters_outgoing)) return true;

@@ -13,10 +13,7 @@
 namespace tenure::raft {
 namespace {
 
-void Sort(std::vector<Server>& servers) {
-  std::sort(servers.begin(), servers.end(),
-            [](const Server& a, const Server& b) { return a.id < b.id; });
-}
+void Sort(std::vector<Server>& servers) { std::ranges::sort(servers, {}, &Server::id); }
 
 }  // namespace
 
@@ -75,8 +72,7 @@ void Core::Impl::On(Recover& recover) {
   for (const auto* servers : {&earlier.learners, &earlier.voters, &earlier.voters_outgoing}) {
     for (const Server& server : *servers) {
       const auto same = [&server](const Server& s) { return s.id.name == server.id.name; };
-      if (!same(alone.voters.front()) &&
-          std::none_of(alone.learners.begin(), alone.learners.end(), same))
+      if (!same(alone.voters.front()) && std::ranges::none_of(alone.learners, same))
         alone.learners.push_back(server);
     }
   }
@@ -102,9 +98,9 @@ void Core::Impl::On(Follow& follow) {
 void Core::Impl::MaybeEnterCluster() {
   if (!pending_follow_.has_value() || !out_->write.has_value()) return;
   const std::vector<Entry>& entries = out_->write->entries;
-  const bool begins = out_->write->snapshot.has_value() ||
-                      std::any_of(entries.begin(), entries.end(),
-                                  [](const Entry& entry) { return entry.BeginsCluster(); });
+  const bool begins =
+      out_->write->snapshot.has_value() ||
+      std::ranges::any_of(entries, [](const Entry& entry) { return entry.BeginsCluster(); });
   if (!begins || log_.configuration()->line != pending_follow_->line) return;
   out_->write->entered = pending_follow_->cluster;
   pending_follow_.reset();

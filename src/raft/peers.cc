@@ -11,7 +11,7 @@ void Peers::Follow(std::shared_ptr<const Configuration> configuration, const Pro
   for (const Server& s : configuration_->voters) Add(s, previous, fresh).incoming = true;
   for (const Server& s : configuration_->voters_outgoing) Add(s, previous, fresh).outgoing = true;
   for (const Server& s : configuration_->learners) Add(s, previous, fresh);
-  std::sort(peers_.begin(), peers_.end(), [](const Peer& a, const Peer& b) { return a.id < b.id; });
+  std::ranges::sort(peers_, {}, &Peer::id);
 }
 
 Peer& Peers::Add(const Server& server, std::vector<Peer>& previous, const Progress& fresh) {
@@ -49,8 +49,8 @@ bool Peers::SelfVotes() const {
 }
 
 bool Peers::SelfAlone() const {
-  return std::none_of(peers_.begin(), peers_.end(),
-                      [](const Peer& peer) { return peer.voter() && !peer.self; }) &&
+  return std::ranges::none_of(peers_,
+                              [](const Peer& peer) { return peer.voter() && !peer.self; }) &&
          SelfVotes();
 }
 
@@ -89,9 +89,7 @@ bool Peers::WithdrawLoss(const MemberId& id) {
   return true;
 }
 
-bool Peers::Lost(const MemberId& id) const {
-  return std::find(lost_.begin(), lost_.end(), id) != lost_.end();
-}
+bool Peers::Lost(const MemberId& id) const { return std::ranges::contains(lost_, id); }
 
 bool Peers::ShortHanded() const {
   const auto half = [this](bool Peer::* in_half) {

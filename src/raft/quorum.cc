@@ -1,10 +1,12 @@
 #include "raft/quorum.h"
 
+#include <algorithm>
+
 namespace tenure::raft {
 namespace {
 
 std::size_t Count(absl::Span<const Ballot> ballots, Ballot ballot) {
-  return static_cast<std::size_t>(std::count(ballots.begin(), ballots.end(), ballot));
+  return static_cast<std::size_t>(std::ranges::count(ballots, ballot));
 }
 
 }  // namespace

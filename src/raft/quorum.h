@@ -23,8 +23,7 @@ T QuorumValue(absl::Span<T> values) {
   T greatest = std::numeric_limits<T>::lowest();
   for (const T value : values) {
     if (value <= greatest) continue;
-    const auto reached =
-        std::count_if(values.begin(), values.end(), [value](T other) { return other >= value; });
+    const auto reached = std::ranges::count_if(values, [value](T other) { return other >= value; });
     if (static_cast<std::size_t>(reached) >= QuorumSize(values.size())) greatest = value;
   }
   return greatest;
@@ -44,7 +43,7 @@ template <typename T>
 T HalfValue(absl::Span<T> all, absl::Span<T> left) {
   const T ordinary = QuorumValue(all);
   if (!RestIsQuorum(all.size(), left.size())) return ordinary;
-  return std::max(ordinary, *std::min_element(left.begin(), left.end()));
+  return std::max(ordinary, *std::ranges::min_element(left));
 }
 
 enum class Ballot : std::uint8_t { kNone, kYes, kNo };

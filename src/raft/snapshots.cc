@@ -59,7 +59,7 @@ void Core::Impl::MaybeAdoptSnapshot() {
 
 bool Core::Impl::snapshot_wanted() const {
   if (role_ != Role::kLeader || making_.index != 0) return false;
-  return std::any_of(peers_.begin(), peers_.end(), [](const Peer& peer) {
+  return std::ranges::any_of(peers_, [](const Peer& peer) {
     return peer.progress.state() == raft::Progress::State::kSnapshot &&
            peer.progress.snapshot() == 0;
   });
@@ -67,7 +67,7 @@ bool Core::Impl::snapshot_wanted() const {
 
 bool Core::Impl::sending_snapshot() const {
   if (role_ != Role::kLeader) return false;
-  return std::any_of(peers_.begin(), peers_.end(), [this](const Peer& peer) {
+  return std::ranges::any_of(peers_, [this](const Peer& peer) {
     return peer.progress.state() == raft::Progress::State::kSnapshot &&
            peer.progress.snapshot() != 0 && peer.progress.answered_round() > 0 &&
            now_.HolderElapsedNs(peer.progress.contact()) < peer_timeout_ns_;

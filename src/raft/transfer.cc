@@ -116,7 +116,7 @@ bool Core::Impl::NeedsNewTerm() const {
 bool Core::Impl::DiskStalls() const {
   if (!durable_.waiting() || now_.LeaderElapsedNs(disk_progress_at_) < DiskTimeoutNs())
     return false;
-  return std::any_of(peers_.begin(), peers_.end(), [this](const Peer& peer) {
+  return std::ranges::any_of(peers_, [this](const Peer& peer) {
     return !peer.self && peer.voter() && peer.progress.match() > durable_.index();
   });
 }

@@ -106,8 +106,9 @@ Recovered LogImage::Held() const {
 
 absl::Status LogImage::Check(const raft::WriteBatch& batch) const {
   const bool begins = batch.snapshot.has_value() ||
-                      std::any_of(batch.entries.begin(), batch.entries.end(),
-                                  [](const raft::Entry& entry) { return entry.BeginsCluster(); });
+                      std::ranges::any_of(batch.entries, [](const raft::Entry& entry) {
+                        return entry.BeginsCluster();
+                      });
   if (batch.entered && !cluster_.empty() && *batch.entered != cluster_ && !begins) {
     return absl::InternalError("a batch enters another cluster than the storage's");
   }

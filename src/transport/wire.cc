@@ -38,8 +38,8 @@ absl::Span<const raft::Entry> EntriesIn(const Envelope& envelope) {
 
 bool HasEntryOfLaterVersion(const Envelope& envelope) {
   const absl::Span<const raft::Entry> entries = EntriesIn(envelope);
-  return std::any_of(entries.begin(), entries.end(),
-                     [](const raft::Entry& entry) { return entry.kind > raft::kLastEntryKind; });
+  return std::ranges::any_of(
+      entries, [](const raft::Entry& entry) { return entry.kind > raft::kLastEntryKind; });
 }
 
 }  // namespace

@@ -67,7 +67,7 @@ TEST_P(Conformance, L6_LeaseCountsFromWhenTheRenewalWasSent) {
   network.Release();
   const absl::Duration after = session->remaining();
   EXPECT_GT(after, before) << "the renewal extends the lease";
-  EXPECT_LT(after, GetParam().ShortTtl() - absl::Nanoseconds(answered.LeaderElapsedNs(sent)));
+  EXPECT_LT(after, GetParam().ShortTtl() - answered.LeaderElapsed(sent));
 }
 
 TEST_P(Conformance, L7_SessionSurvivesOneFailedRenewal) {

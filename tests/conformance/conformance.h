@@ -236,7 +236,7 @@ class RawClient {
 // slow test runs.
 inline absl::Duration LeaseCountedFrom(Instant start, const Session& session) {
   const absl::Duration remaining = session.remaining();
-  return remaining + absl::Nanoseconds(ReadMonotonicClocks().HolderElapsedNs(start));
+  return remaining + ReadMonotonicClocks().HolderElapsed(start);
 }
 
 // Predicts the InstanceKey (the session's secret) of the first session that a coordinator with this

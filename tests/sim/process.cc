@@ -63,8 +63,7 @@ void Process::OnExpired(SessionId session) {
 void Process::OnSessionEnded(SessionId session, bool report_loss) {
   for (Slot& slot : sessions_) {
     if (slot.session.id() != session || session == 0) continue;
-    const absl::Duration left =
-        slot.seen_left - absl::Nanoseconds(machine_.loop().Now().HolderElapsedNs(slot.seen_at));
+    const absl::Duration left = slot.seen_left - machine_.loop().Now().HolderElapsed(slot.seen_at);
     if (report_loss) scene_.NotifyInvariants([&](Invariant& each) { each.OnLost(session, left); });
     slot.session = Session();
   }

@@ -344,7 +344,7 @@ TimeBudget Agent::Budget() const {
     return waits_.empty() ? TimeBudget() : TimeBudget{absl::Seconds(waits_.front().session->ttl_s)};
   const absl::Duration ttl = absl::Seconds(hold_->tenancy.ttl_s);
   if (hold_->state != Hold::State::kGranted) return {ttl};
-  return {ttl, ttl - absl::Nanoseconds(context_.loop.Now().HolderElapsedNs(hold_->written_at))};
+  return {ttl, ttl - context_.loop.Now().HolderElapsed(hold_->written_at)};
 }
 
 bool Agent::WriteHold() {
@@ -358,8 +358,7 @@ bool Agent::WriteHold() {
   const absl::Time now = context_.options.wall_clock();
   const bool releases = hold_->state == Hold::State::kLeaving && lease.IsHeldBy(hold_->tenancy.id);
   // On a slow server, the next renewal would wait too long for this write. So both go together.
-  const absl::Duration age =
-      absl::Nanoseconds(context_.loop.Now().HolderElapsedNs(hold_->session->renewed_at));
+  const absl::Duration age = context_.loop.Now().HolderElapsed(hold_->session->renewed_at);
   const bool has_claimed = lease.IsHeldBy(hold_->tenancy.id);
   if (has_claimed && !releases && !renews &&
       !Budget().HasTimeForTwoWrites(age, mirror_.requests().write_took()))

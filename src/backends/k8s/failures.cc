@@ -15,8 +15,8 @@ constexpr const char* kVerbs[] = {"get", "update", "create", "watch"};
 // A 401 passes, because the kubelet replaces the token. A proxy's answer has no Status object.
 bool IsRefusal(const HttpResponse& answer) {
   constexpr int kPassing[] = {401, 408, 409, 410, 429};
-  return answer.code >= 300 && answer.code < 500 &&
-         std::ranges::count(kPassing, answer.code) == 0 && !MessageOf(answer.body).empty();
+  return answer.code >= 300 && answer.code < 500 && !std::ranges::contains(kPassing, answer.code) &&
+         !MessageOf(answer.body).empty();
 }
 
 // A creation by PUT needs two verbs, so the server's words decide (forbiddenMessage in

@@ -44,7 +44,7 @@ class HedgedRequest {
     copy.on_end = [this, now, on_answer = on_answer_](const HttpAnswer& answer) {
       --open_;
       StopCopying();
-      on_answer(answer, absl::Nanoseconds(context_.loop.Now().HolderElapsedNs(now)));
+      on_answer(answer, context_.loop.Now().HolderElapsed(now));
     };
     ++open_;
     copies_.push_back(context_.options.http->Send(std::move(copy)));

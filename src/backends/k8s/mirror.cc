@@ -49,8 +49,7 @@ absl::Duration Mirror::TimeToNextRead() const {
   const Tenancy* const tenant = seen_.tenant();
   const absl::Duration silence_max =
       std::max(poll_, absl::Seconds(tenant ? std::min(tenant->ttl_s, kTtlMaxS) : 0));
-  return std::min(seen_.TimeLeft(),
-                  silence_max - absl::Nanoseconds(context_.loop.Now().LeaderElapsedNs(heard_)));
+  return std::min(seen_.TimeLeft(), silence_max - context_.loop.Now().LeaderElapsed(heard_));
 }
 
 void Mirror::OnNews() {

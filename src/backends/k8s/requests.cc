@@ -65,8 +65,7 @@ void Requests::Send(Sent sent, std::string body, TimeBudget budget) {
 
 absl::Duration Requests::WriteDelay() const {
   if (!is_writing()) return absl::ZeroDuration();
-  return std::max(write_took_,
-                  absl::Nanoseconds(context_.loop.Now().HolderElapsedNs(current_->sent.at)));
+  return std::max(write_took_, context_.loop.Now().HolderElapsed(current_->sent.at));
 }
 
 void Requests::EndCurrent() {
@@ -77,7 +76,7 @@ void Requests::EndCurrent() {
 void Requests::OnAnswer(Open& open, const HttpAnswer& answer, absl::Duration took) {
   const Sent sent = open.sent;
   TimeBudget budget = open.budget;
-  budget.left -= absl::Nanoseconds(context_.loop.Now().HolderElapsedNs(sent.at));
+  budget.left -= context_.loop.Now().HolderElapsed(sent.at);
   if (absl::StatusOr<Lease> lease = LeaseIn(answer, sent.verb); lease.ok()) {
     (sent.verb == Verb::kGet ? read_took_ : write_took_) = took;
     failures_.OnSucceeded(sent.verb);

@@ -8,7 +8,7 @@ namespace {
 
 // Rule 3: only this machine's monotonic clocks count.
 absl::Duration LeftOf(const Tenancy& tenancy, Instant since, Instant now) {
-  return absl::Seconds(tenancy.ttl_s) - absl::Nanoseconds(now.LeaderElapsedNs(since));
+  return absl::Seconds(tenancy.ttl_s) - now.LeaderElapsed(since);
 }
 
 bool WasDeleted(const Lease& last, const Lease& next) {

@@ -95,7 +95,7 @@ class CallInbox {
 
   void AppendParked() {
     if (parked_.empty()) return;
-    std::move(parked_.begin(), parked_.end(), std::back_inserter(batches_.back()));
+    std::ranges::move(parked_, std::back_inserter(batches_.back()));
     parked_.clear();
     empty_.store(false, std::memory_order_relaxed);
     EndParking();

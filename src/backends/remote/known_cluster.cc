@@ -40,12 +40,12 @@ KnownCluster::KnownCluster(std::vector<std::string> endpoints, ClusterId pinned)
 }
 
 bool KnownCluster::IsEndpoint(const std::string& address) const {
-  return std::find(endpoints_.begin(), endpoints_.end(), address) != endpoints_.end();
+  return std::ranges::contains(endpoints_, address);
 }
 
 bool KnownCluster::IsMemberAddress(const std::string& address) const {
-  return std::any_of(members_.begin(), members_.end(),
-                     [&](const raft::Server& member) { return member.address == address; });
+  return std::ranges::any_of(members_,
+                             [&](const raft::Server& member) { return member.address == address; });
 }
 
 bool KnownCluster::IsIndirect(const std::string& address) const {
@@ -63,12 +63,12 @@ std::vector<std::string> KnownCluster::EvidenceAddresses() const {
 }
 
 bool KnownCluster::AllTried(const std::vector<std::string>& addresses) const {
-  return std::all_of(addresses.begin(), addresses.end(),
-                     [this](const std::string& each) { return answers_.contains(each); });
+  return std::ranges::all_of(addresses,
+                             [this](const std::string& each) { return answers_.contains(each); });
 }
 
 KnownCluster::Answer* KnownCluster::AnswerAt(const std::string& address) {
-  const bool known = std::find(addresses_.begin(), addresses_.end(), address) != addresses_.end();
+  const bool known = std::ranges::contains(addresses_, address);
   return known ? &answers_[address] : nullptr;
 }
 
@@ -147,8 +147,9 @@ bool KnownCluster::Continues(const ClusterView& view) const {
     return id == id_ || (!pinned_.empty() && id == pinned_);
   };
   return is_own(view.cluster) ||
-         std::any_of(view.ancestors.begin(), view.ancestors.end(),
-                     [&](const raft::Ancestor& ancestor) { return is_own(ancestor.cluster); });
+         std::ranges::any_of(view.ancestors, [&](const raft::Ancestor& ancestor) {
+           return is_own(ancestor.cluster);
+         });
 }
 
 // True if the foreign cluster in `view` seems to be the client's own, started again after it lost
@@ -157,9 +158,8 @@ bool KnownCluster::Continues(const ClusterView& view) const {
 bool KnownCluster::IsRestartedCluster(const ClusterView& view, Instant now) const {
   const std::set<std::string> names = NamesOf(members_);
   const std::set<std::string> new_names = NamesOf(view.members);
-  const auto kept = std::count_if(names.begin(), names.end(), [&](const std::string& name) {
-    return new_names.contains(name);
-  });
+  const auto kept = std::ranges::count_if(
+      names, [&](const std::string& name) { return new_names.contains(name); });
   if (!IsMajority(kept, names.size())) return false;
   // The client's cluster may still answer at an address that was not tried yet.
   if (!AllTried(Addresses(/*indirect=*/false))) return false;
@@ -169,7 +169,7 @@ bool KnownCluster::IsRestartedCluster(const ClusterView& view, Instant now) cons
     std::multiset<std::string> found;
     for (const auto& [address, answer] : answers_) {
       if (answer.foreign == view.cluster && now.Reached(answer.since + lasting) &&
-          std::find(addresses.begin(), addresses.end(), address) != addresses.end()) {
+          std::ranges::contains(addresses, address)) {
         found.insert(answer.member);
       }
     }
@@ -182,8 +182,8 @@ bool KnownCluster::IsRestartedCluster(const ClusterView& view, Instant now) cons
   }
   // Otherwise more evidence is needed, because an endpoint may be a load balancer. The new cluster
   // must answer for kIndirectConfirmTime, and the old one must answer at no address.
-  if (!AllTried(addresses_) || std::any_of(answers_.begin(), answers_.end(),
-                                           [](const auto& each) { return each.second.own; })) {
+  if (!AllTried(addresses_) ||
+      std::ranges::any_of(answers_, [](const auto& each) { return each.second.own; })) {
     return false;
   }
   if (!direct() &&
@@ -194,7 +194,7 @@ bool KnownCluster::IsRestartedCluster(const ClusterView& view, Instant now) cons
   const std::multiset<std::string> moved =
       answering(direct() ? addresses_ : endpoints_, kIndirectConfirmTime);
   const auto answers = [&moved](const std::string& name) { return moved.contains(name); };
-  return IsMajority(std::count_if(names.begin(), names.end(), answers), names.size());
+  return IsMajority(std::ranges::count_if(names, answers), names.size());
 }
 
 void KnownCluster::Learn(const ClusterView& view) {
@@ -210,7 +210,7 @@ void KnownCluster::Learn(const ClusterView& view) {
   members_index_ = view.members_index;
   addresses_ = endpoints_;
   for (const raft::Server& member : members_) {
-    if (std::find(addresses_.begin(), addresses_.end(), member.address) == addresses_.end()) {
+    if (!std::ranges::contains(addresses_, member.address)) {
       addresses_.push_back(member.address);
     }
   }
@@ -221,8 +221,7 @@ void KnownCluster::Learn(const ClusterView& view) {
 void KnownCluster::NoteFailure(const std::string& address, const absl::Status& why) {
   const bool refused = absl::IsPermissionDenied(why) || absl::IsUnimplemented(why);
   const std::vector<std::string> witnesses = EvidenceAddresses();
-  if (refused && std::find(witnesses.begin(), witnesses.end(), address) != witnesses.end())
-    ++refusals_;
+  if (refused && std::ranges::contains(witnesses, address)) ++refusals_;
   if (Answer* const answer = AnswerAt(address)) {
     *answer = {.refusal = refused ? why : absl::OkStatus()};
   }
@@ -238,7 +237,7 @@ absl::Status KnownCluster::AnyRefusal() const {
 
 absl::Status KnownCluster::PopMajorityRefusal() {
   const std::vector<std::string> addresses = EvidenceAddresses();
-  const auto refusals = std::count_if(addresses.begin(), addresses.end(), [this](const auto& each) {
+  const auto refusals = std::ranges::count_if(addresses, [this](const auto& each) {
     const auto found = answers_.find(each);
     return found != answers_.end() && !found->second.refusal.ok();
   });

@@ -31,8 +31,7 @@ absl::StatusOr<ClusterId> ParseClusterId(absl::string_view text) {
   constexpr std::size_t kDigitsPerHalf = 16;
   ClusterId id;
   if (text.empty()) return id;
-  if (text.size() == 2 * kDigitsPerHalf &&
-      std::all_of(text.begin(), text.end(), absl::ascii_isxdigit) &&
+  if (text.size() == 2 * kDigitsPerHalf && std::ranges::all_of(text, absl::ascii_isxdigit) &&
       absl::SimpleHexAtoi(text.substr(0, kDigitsPerHalf), &id.high) &&
       absl::SimpleHexAtoi(text.substr(kDigitsPerHalf), &id.low) && !id.empty()) {
     return id;

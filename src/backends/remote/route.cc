@@ -398,7 +398,7 @@ void Route::OnReport(Instant now, Id id, Report report) {
 void Route::OnGreeted(Instant now, Id id) {
   Connection& connection = connections_.at(id);
   connection.stage = Stage::kGreeted;
-  connection.set_up = absl::Nanoseconds(now.HolderElapsedNs(connection.dialed_at));
+  connection.set_up = now.HolderElapsed(connection.dialed_at);
   if (connection.set_up < kSlowDial) timeout_factor_ = 1;
   if (reach_ == Reach::kChecking) reach_ = Reach::kEndpoints;
   if (reach_ == Reach::kEndpoints && !cluster_.IsEndpoint(connection.address)) {

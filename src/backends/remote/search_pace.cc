@@ -34,7 +34,7 @@ bool SearchPace::MayDial(Alarm& alarm, bool is_urgent) const {
 void SearchPace::OnDial(Instant now, absl::Duration head_start) {
   if (!eager_until_.has_value()) eager_until_ = now + kEagerTime;
   if (now.Reached(*eager_until_)) {
-    const absl::Duration earned = absl::Nanoseconds(now.HolderElapsedNs(last_dial_));
+    const absl::Duration earned = now.HolderElapsed(last_dial_);
     // A dial that was not earned delays the next one, but not for long.
     saved_ = std::clamp(saved_ + earned - kDialCost, -kDialCost, kSavedMax);
   }

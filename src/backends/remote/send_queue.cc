@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <utility>
 
 #include "protocol/refusals.h"
 
@@ -11,20 +12,20 @@ namespace tenure::backends {
 
 // Only the calls that wait for their own lane's places may be passed.
 bool SendQueue::HasQueued(Lane lane) const {
-  return !lanes_[static_cast<std::size_t>(Lane::kUrgent)].empty() ||
-         !lanes_[static_cast<std::size_t>(lane)].empty();
+  return !lanes_[std::to_underlying(Lane::kUrgent)].empty() ||
+         !lanes_[std::to_underlying(lane)].empty();
 }
 
 void SendQueue::Add(PendingCall& call) {
   call.queued = true;
-  lanes_[static_cast<std::size_t>(call.lane)].push_back(call.request.id);
+  lanes_[std::to_underlying(call.lane)].push_back(call.request.id);
   ++queued_;
 }
 
 PendingCall* SendQueue::Pop(const NumberedTable<PendingPtr>& calls) {
   if (queued_ == 0) return nullptr;
   for (const Lane lane : {Lane::kUrgent, Lane::kLongReply, Lane::kOrdinary}) {
-    std::deque<std::uint64_t>& ids = lanes_[static_cast<std::size_t>(lane)];
+    std::deque<std::uint64_t>& ids = lanes_[std::to_underlying(lane)];
     while (!ids.empty() && HasRoom(lane)) {
       PendingCall* const call = calls.Find(ids.front()).get();
       ids.pop_front();

@@ -30,7 +30,7 @@ absl::TimeZone LocalZone() {
 std::string FormatLogLine(LogFormat format, absl::Time time, absl::TimeZone zone,
                           const LogRecord& record) {
   const std::string when = absl::FormatTime("%Y-%m-%dT%H:%M:%E3S%Ez", time, zone);  // RFC 3339
-  const char* const level = kLogLevelNames[static_cast<std::size_t>(record.level)];
+  const char* const level = kLogLevelNames[std::to_underlying(record.level)];
   const std::string message = CutForLog(record.message);
   if (format == LogFormat::kText)
     return WithControlsEscaped(absl::StrCat(when, " ", level, " ", record.member, ": ", message));

@@ -26,7 +26,7 @@ std::atomic<bool> cluster_changed = false;
 
 void WriteWarning(const LogRecord& record) {
   const auto is = [&record](const char* event) {
-    return std::ranges::count(record.fields, LogRecord::Field{"event", event}) > 0;
+    return std::ranges::contains(record.fields, LogRecord::Field{"event", event});
   };
   // A subcommand can have a connection to each member.
   static std::atomic<bool> has_warned_of_certificate = false;

@@ -208,7 +208,7 @@ std::string RecentHistory(Coordinator& coordinator, HistorySubject subject, cons
   HistoryQuery query{.name = name, .by_prefix = by_prefix, .newest_first = true, .limit = 100};
   std::vector<HistoryRecord> records;
   for (int pages = 0; pages < kRecentPagesMax && records.size() < kRecentRecords; ++pages) {
-    const absl::Duration passed = absl::Nanoseconds(ReadMonotonicClocks().HolderElapsedNs(start));
+    const absl::Duration passed = ReadMonotonicClocks().HolderElapsed(start);
     absl::StatusOr<HistoryPage> page = coordinator.ReadHistory(query, timeout - passed);
     if (!page.ok()) break;
     for (HistoryRecord& record : page->records) {
@@ -218,7 +218,7 @@ std::string RecentHistory(Coordinator& coordinator, HistorySubject subject, cons
     query.after = page->next;
     if (page->next == 0) break;
   }
-  std::reverse(records.begin(), records.end());
+  std::ranges::reverse(records);
   return records.empty() ? "" : "\n" + Table(RecordRows(records));
 }
 

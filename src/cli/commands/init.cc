@@ -21,7 +21,7 @@ absl::Status Initialize(const InitFlags& flags) {
     absl::Status formed = OrderToForm(flags.endpoints, flags.timeout, OrderWhen::kAwaited).status();
     if (!formed.ok()) return formed;
   }
-  const absl::Duration passed = absl::Nanoseconds(ReadMonotonicClocks().HolderElapsedNs(start));
+  const absl::Duration passed = ReadMonotonicClocks().HolderElapsed(start);
   const absl::Duration left = std::max(flags.timeout - passed, absl::ZeroDuration());
   absl::StatusOr<Coordinator> coordinator = ConnectTo(flags.endpoints);
   if (!coordinator.ok()) return coordinator.status();

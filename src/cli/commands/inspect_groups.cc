@@ -24,10 +24,9 @@ using groups_internal::GroupNames;
 std::vector<Row> GroupRows(const std::vector<GroupDescription>& groups) {
   std::vector<Row> rows = {{"GROUP", "PARTITIONS", "WITHOUT OWNER", "MEMBERS"}};
   for (const GroupDescription& group : groups) {
-    rows.push_back(
-        {group.name, absl::StrCat(group.owners.size()),
-         absl::StrCat(std::count(group.owners.begin(), group.owners.end(), PartitionOwner())),
-         absl::StrCat(group.members.size())});
+    rows.push_back({group.name, absl::StrCat(group.owners.size()),
+                    absl::StrCat(std::ranges::count(group.owners, PartitionOwner())),
+                    absl::StrCat(group.members.size())});
   }
   return rows;
 }

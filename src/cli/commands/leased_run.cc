@@ -108,7 +108,7 @@ void LeasedRun::PrintLoss(absl::string_view what, const RunResult& result,
 absl::Duration LeasedRun::TimeLeft() const {
   const absl::Duration limit = flags_.wait > absl::ZeroDuration() ? flags_.wait : kTryTimeout;
   if (limit == absl::InfiniteDuration()) return limit;
-  const absl::Duration elapsed = absl::Nanoseconds(ReadMonotonicClocks().HolderElapsedNs(started_));
+  const absl::Duration elapsed = ReadMonotonicClocks().HolderElapsed(started_);
   // Rounded up to 10 ms, so that error messages show a round duration.
   return absl::Ceil(std::max(limit - elapsed, absl::ZeroDuration()), absl::Milliseconds(10));
 }

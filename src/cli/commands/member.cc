@@ -33,7 +33,7 @@ void NoteIfAbsent(const std::string& name, const MemberFlags& flags) {
   if (!status.ok() || status->leader.empty()) return;
   std::vector<std::string> names;
   for (const MemberStatus& member : status->members) names.push_back(member.id.name);
-  if (std::find(names.begin(), names.end(), name) != names.end()) return;
+  if (std::ranges::contains(names, name)) return;
   Complain("member", absl::StrCat("no member is named ", name,
                                   ", so there is nothing to remove; the members are ",
                                   absl::StrJoin(names, ", ")));
@@ -86,9 +86,7 @@ std::string WhyNotAdded(const MemberFlags& flags, const absl::Status& status) {
 // pauses between the tries grow.
 absl::StatusOr<ClusterStatus> Transfer(Coordinator& coordinator, const MemberFlags& flags) {
   const Instant start = ReadMonotonicClocks();
-  const auto left = [&] {
-    return flags.timeout - absl::Nanoseconds(ReadMonotonicClocks().HolderElapsedNs(start));
-  };
+  const auto left = [&] { return flags.timeout - ReadMonotonicClocks().HolderElapsed(start); };
   absl::StatusOr<ClusterStatus> status = coordinator.TransferLeadership(flags.name, flags.timeout);
   Backoff backoff(absl::Milliseconds(250), absl::Seconds(2), start.boottime_ns());
   while (absl::IsResourceExhausted(status.status())) {

@@ -104,8 +104,7 @@ class OnceRun final : public LeasedRun {
     // halfway even if it exited with 0.
     const std::vector<int>& outcomes = flags_.outcomes;
     const bool ended = result.interrupted || result.signalled;
-    if (!ended && (outcomes.empty() || std::find(outcomes.begin(), outcomes.end(),
-                                                 result.exit_status) != outcomes.end())) {
+    if (!ended && (outcomes.empty() || std::ranges::contains(outcomes, result.exit_status))) {
       return Complete(outcome);
     }
     Close().IgnoreError();

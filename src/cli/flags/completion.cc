@@ -21,8 +21,8 @@ class CompletionPlace {
 
   // Enters the subcommand that `word` names, if there is one.
   void Follow(const std::string& word) {
-    const auto named = std::find_if(topic_->subcommands.begin(), topic_->subcommands.end(),
-                                    [&word](const HelpTopic& each) { return each.name == word; });
+    const auto named = std::ranges::find_if(
+        topic_->subcommands, [&word](const HelpTopic& each) { return each.name == word; });
     if (named == topic_->subcommands.end()) return;
     // The program's own flags, such as --version, are of no use after a subcommand.
     if (!named->inherits_flags || depth_ == 0) flags_.clear();
@@ -56,8 +56,8 @@ class CompletionPlace {
   }
 
   bool takes_file() const {
-    return std::any_of(topic_->options.begin(), topic_->options.end(),
-                       [](const HelpOption& option) { return option.positional == "FILE"; });
+    return std::ranges::any_of(
+        topic_->options, [](const HelpOption& option) { return option.positional == "FILE"; });
   }
   bool runs_command() const { return topic_->runs_command; }
 

@@ -173,14 +173,13 @@ std::optional<Ending> Parse(CLI::App& app,
   // Reports an unknown subcommand here. CLI11 would complain about the later arguments instead.
   const auto is_first = [&own](const CLI::App* known) { return known->get_name() == own[0]; };
   const std::vector<CLI::App*> known = app.get_subcommands([](CLI::App*) { return true; });
-  if (!own.empty() && !absl::StartsWith(own[0], "-") &&
-      std::none_of(known.begin(), known.end(), is_first)) {
+  if (!own.empty() && !absl::StartsWith(own[0], "-") && std::ranges::none_of(known, is_first)) {
     return Usage("", absl::StrCat("there is no subcommand '", own[0], "'; there are ",
                                   ListSubcommands(app), "; see `tenure --help`"));
   }
   try {
     // CLI11 expects the arguments in reverse order.
-    std::reverse(own.begin(), own.end());
+    std::ranges::reverse(own);
     app.parse(std::move(own));
   } catch (const CLI::CallForHelp&) {
     return Ending{kExitOk, app.help()};
@@ -246,7 +245,7 @@ HelpTopic DescribeProgram() {
 Invocation ParseArguments(const std::vector<std::string>& arguments,
                           const std::string& environment_endpoints, ConnectOptions* client) {
   // Everything after `--` belongs to COMMAND. CLI11 would split an argument such as `[a,b]`.
-  const auto dashes = std::find(arguments.begin(), arguments.end(), "--");
+  const auto dashes = std::ranges::find(arguments, std::string("--"));
   const bool has_command = dashes != arguments.end();
   std::vector<std::string> own(arguments.begin(), dashes);
   std::vector<std::string> command;
@@ -273,9 +272,8 @@ Invocation ParseArguments(const std::vector<std::string>& arguments,
   if (std::optional<Ending> ending = Parse(app, subcommands, std::move(own), has_command))
     return *std::move(ending);
   const CLI::App* const given = app.get_subcommands().front();
-  const auto chosen =
-      std::find_if(subcommands.begin(), subcommands.end(),
-                   [given](const auto& subcommand) { return subcommand->app() == given; });
+  const auto chosen = std::ranges::find_if(
+      subcommands, [given](const auto& subcommand) { return subcommand->app() == given; });
   if (has_command && (help.Given() || !(*chosen)->RunsCommand())) {
     return Usage(given->get_name(), "takes no COMMAND: leave out what follows `--`");
   }

@@ -30,7 +30,7 @@ HelpOption DescribeHelpOption(const CLI::Option& option) {
   }
   for (const CLI::Option* other : option.get_excludes()) help.excludes.push_back(other->get_name());
   // CLI11 orders them by their addresses, which differ between runs.
-  std::sort(help.excludes.begin(), help.excludes.end());
+  std::ranges::sort(help.excludes);
   return help;
 }
 

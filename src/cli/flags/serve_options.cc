@@ -81,7 +81,7 @@ absl::StatusOr<std::string> EndpointOfProbe(const std::string& cluster) {
   }
   if (local.size() == 1 && (id.empty() || local.front().name == id)) return local.front().address;
   if (local.empty() ||
-      (id.empty() && std::ranges::count(local, std::string(kDefaultEndpoint), &Peer::address) > 0))
+      (id.empty() && std::ranges::contains(local, std::string(kDefaultEndpoint), &Peer::address)))
     return kDefaultEndpoint;
   return absl::InvalidArgumentError(
       "TENURE_ID names none of this host's members in TENURE_CLUSTER: set it, or give --endpoints");

@@ -43,7 +43,7 @@ absl::StatusOr<ConnectOptions> Subcommand::ClientOptions(absl::string_view query
   for (const config::Setting& setting : settings) {
     const CLI::Option* const option = app_->get_option("--" + setting.name);
     // Option::count would also count the variable.
-    if (std::ranges::count(app_->parse_order(), option) == 0) continue;
+    if (!std::ranges::contains(app_->parse_order(), option)) continue;
     flags[setting.name] = {std::string(config::WithoutLineEnd(option->results().back())),
                            "--" + setting.name};
     variables.erase(setting.name);

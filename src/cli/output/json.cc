@@ -160,7 +160,7 @@ Json Summary(const GroupDescription& group) {
   return {{"name", group.name},
           {"revision", group.revision},
           {"partitions", group.owners.size()},
-          {"unowned", std::count(group.owners.begin(), group.owners.end(), PartitionOwner())},
+          {"unowned", std::ranges::count(group.owners, PartitionOwner())},
           {"members", std::move(members)}};
 }
 

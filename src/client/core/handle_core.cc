@@ -47,7 +47,7 @@ void HandleCore::Start(const CallPtr& call, std::stop_token cancel) const {
       limit, cancel,
       [call, cancel, start = loop().Now(), &loop = loop()](absl::StatusOr<SessionPtr> session) {
         if (!session.ok()) return call->Fail(nullptr, session.status());
-        call->time_left -= absl::Nanoseconds(loop.Now().HolderElapsedNs(start));
+        call->time_left -= loop.Now().HolderElapsed(start);
         (*session)->Start(call, cancel);
       });
 }

@@ -33,7 +33,7 @@ bool StopsGrants(const Condition& condition) {
   constexpr ConditionKind kKinds[] = {ConditionKind::kCommitsStalled, ConditionKind::kShortHanded,
                                       ConditionKind::kLogFull, ConditionKind::kGrantsDelayed,
                                       ConditionKind::kRestoreWaits};
-  return std::ranges::count(kKinds, condition.kind) > 0;
+  return std::ranges::contains(kKinds, condition.kind);
 }
 
 std::optional<Condition> WhyNoGrants(const ClusterStatus& status) {

@@ -39,8 +39,7 @@ std::shared_ptr<LeaderTerm> CampaignRules::BeginTerm(const Leadership& leadershi
 }
 
 absl::Duration CampaignRules::PauseAfterTerm() const {
-  return options_.restart_delay -
-         absl::Nanoseconds(core_.loop().Now().HolderElapsedNs(term_began_));
+  return options_.restart_delay - core_.loop().Now().HolderElapsed(term_began_);
 }
 
 std::optional<absl::Duration> CampaignRules::PauseAfter(const absl::Status& why) {

@@ -166,7 +166,7 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
   // Election::Run enforces that delay itself, but each StepDown begins a new Run.
   absl::Duration PauseAfterTerm() const {
     if (!term_began_.has_value()) return absl::ZeroDuration();
-    return options_.restart_delay - absl::Nanoseconds(loop().Now().HolderElapsedNs(*term_began_));
+    return options_.restart_delay - loop().Now().HolderElapsed(*term_began_);
   }
 
   void Sleep(absl::Duration duration, const std::stop_token& stop) const {

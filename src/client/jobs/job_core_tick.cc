@@ -175,7 +175,7 @@ void JobCore::WarnOfKeysAhead(std::vector<absl::Time> keys) {
   const absl::Time now = WallTime();
   std::erase_if(keys, [&](absl::Time tick) { return tick <= now + options_.clock_skew_max; });
   for (const absl::Time tick : keys) {
-    if (std::ranges::count(too_far_ahead_, tick) > 0) continue;
+    if (std::ranges::contains(too_far_ahead_, tick)) continue;
     worker_->Report(absl::OutOfRangeError(
         absl::StrCat("ignores the key '", keys_.KeyOf(tick), "', which is ",
                      absl::FormatDuration(absl::Trunc(tick - now, absl::Milliseconds(1))),

@@ -374,7 +374,7 @@ struct DeliverBegun {
         return self.ReadOutcome(own, begin, client_internal::kCancelTimeout, Begun());
       }
       if (!turn.ok()) return std::move(self.done)(turn.status());
-      const absl::Duration spent = absl::Nanoseconds(loop.Now().HolderElapsedNs(now));
+      const absl::Duration spent = loop.Now().HolderElapsed(now);
       if (is_try) *turn = LockGuard();
       const client_internal::WaitOrigin again_from = self.origin;
       const auto again = client_internal::NewCall(std::move(begin), wait, std::move(self));

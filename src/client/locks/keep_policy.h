@@ -63,7 +63,7 @@ class KeepPolicy {
   void OnTried(absl::string_view name, Instant now) {
     if (pauses_.size() > names_max_) pauses_.clear();
     Pause& pause = pauses_.try_emplace(name, Pause{now, now}).first->second;
-    const absl::Duration gap = absl::Nanoseconds(now.HolderElapsedNs(pause.since));
+    const absl::Duration gap = now.HolderElapsed(pause.since);
     pause = {now,
              now + (gap > 2 * kPauseMax ? kPauseMin : std::clamp(2 * gap, kPauseMin, kPauseMax))};
   }

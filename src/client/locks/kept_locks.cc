@@ -80,7 +80,7 @@ class KeptLocks::Core : public std::enable_shared_from_this<Core> {
       // them, and ask again.
       const bool full = retries > 0 && absl::IsResourceExhausted(guard.status());
       if (const auto self = full ? core.lock() : nullptr; self && self->cache_->MakeRoom(began)) {
-        const auto spent = absl::Nanoseconds(self->loop().Now().HolderElapsedNs(began));
+        const auto spent = self->loop().Now().HolderElapsed(began);
         options.wait = std::max(options.wait - spent, absl::ZeroDuration());
         return self->Ask(std::move(name), std::move(options), std::move(done), retries - 1);
       }

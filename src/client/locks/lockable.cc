@@ -54,9 +54,7 @@ absl::Status StdLockable::Take(absl::Duration wait) {
   const client_internal::HandleCore& handle = *client_internal::HandleCore::Of(mutex_.core_);
   if (absl::Status refusal = handle.Refusal(); !refusal.ok()) return refusal;
   Loop& loop = handle.loop();
-  const auto time_left = [&, start = loop.Now()] {
-    return wait - absl::Nanoseconds(loop.Now().HolderElapsedNs(start));
-  };
+  const auto time_left = [&, start = loop.Now()] { return wait - loop.Now().HolderElapsed(start); };
   LockOptions options = options_;
   for (options.wait = wait;; options.wait = time_left()) {
     absl::StatusOr<LockGuard> guard = Acquire(options);

@@ -141,12 +141,12 @@ void ClientMetrics::OnAnswer(const Operation& asked, const absl::StatusOr<Reply>
 }
 
 void ClientMetrics::OnHoldEnded(ObjectKind kind, std::int64_t held_ns) {
-  kinds_[static_cast<std::size_t>(kind)].hold->ObserveNs(held_ns);
+  kinds_[std::to_underlying(kind)].hold->ObserveNs(held_ns);
   FlushLater();
 }
 
 void ClientMetrics::OnGrantLost(ObjectKind kind, Loss loss) {
-  kinds_[static_cast<std::size_t>(kind)].lost[static_cast<std::size_t>(loss)]->Add();
+  kinds_[std::to_underlying(kind)].lost[std::to_underlying(loss)]->Add();
   FlushLater();
 }
 
@@ -156,7 +156,7 @@ void ClientMetrics::OnSessionOpened() {
 }
 
 void ClientMetrics::OnSessionLost(Loss loss) {
-  sessions_lost_.at(static_cast<std::size_t>(loss))->Add();
+  sessions_lost_.at(std::to_underlying(loss))->Add();
   FlushLater();
 }
 

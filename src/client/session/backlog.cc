@@ -62,8 +62,8 @@ CallPtr Backlog::PopSendable(Instant now) {
   while (!new_calls.empty() && new_calls.front()->stage == Stage::kDone)
     Pop(new_calls, new_calls.begin());
   if (passing_count_ > 0 && !MayPassReplays(*new_calls.front()) && window_.HasRoomBesideReplays()) {
-    std::stable_partition(new_calls.begin(), new_calls.end(),
-                          [](const CallPtr& call) { return MayPassReplays(*call); });
+    std::ranges::stable_partition(new_calls,
+                                  [](const CallPtr& call) { return MayPassReplays(*call); });
     impatient_count_ = 0;
   }
   for (Queue& queue : queues_) {

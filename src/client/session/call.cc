@@ -56,7 +56,7 @@ void Call::Measure(const std::shared_ptr<ClientMetrics>& metrics) {
 
 absl::Duration Call::TimeUntilDeadline(Instant now) const {
   if (deadline == Instant::InfiniteFuture()) return absl::InfiniteDuration();
-  return absl::Nanoseconds(-now.HolderElapsedNs(deadline));
+  return -now.HolderElapsed(deadline);
 }
 
 bool Call::SessionIsOver() const {

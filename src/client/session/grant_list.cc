@@ -116,7 +116,7 @@ void GrantList::ApplyEarlierHints(Grant& grant) {
   const Grant* same = BucketOf(grant.token());
   while (same != nullptr && same->token() != grant.token()) same = same->next_;
   if ((same != nullptr && same->is_contended()) || grant.token() <= hints_->forgotten_through ||
-      std::ranges::count(hints_->early, grant.token()) > 0) {
+      std::ranges::contains(hints_->early, grant.token())) {
     grant.contended_.store(true, std::memory_order_release);
   }
 }

@@ -31,8 +31,8 @@ std::uint64_t Lease::NewAttempt(Instant now) {
 }
 
 void Lease::Renewed(std::uint64_t attempt, std::int64_t ttl_ns, Instant now) {
-  const auto it = std::find_if(unanswered_.begin(), unanswered_.end(),
-                               [attempt](const Attempt& a) { return a.number == attempt; });
+  const auto it = std::ranges::find_if(unanswered_,
+                                       [attempt](const Attempt& a) { return a.number == attempt; });
   if (it == unanswered_.end()) return;  // a later attempt was already answered
   basis_ = it->sent;
   ttl_ns_ = ttl_ns;
@@ -45,8 +45,8 @@ void Lease::Renewed(std::uint64_t attempt, std::int64_t ttl_ns, Instant now) {
 }
 
 void Lease::Failed(std::uint64_t attempt, Instant now) {
-  const auto it = std::find_if(unanswered_.begin(), unanswered_.end(),
-                               [attempt](const Attempt& a) { return a.number == attempt; });
+  const auto it = std::ranges::find_if(unanswered_,
+                                       [attempt](const Attempt& a) { return a.number == attempt; });
   if (it == unanswered_.end()) return;
   unanswered_.erase(it);
   in_jeopardy_ = true;

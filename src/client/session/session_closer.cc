@@ -88,7 +88,7 @@ void SessionCloser::AwaitExpiry(const std::shared_ptr<Backend>& backend, absl::D
         done = std::move(done)](absl::Status status) mutable {
          Loop& loop = backend->loop();
          const Instant now = loop.Now();
-         const absl::Duration left = timeout - absl::Nanoseconds(now.HolderElapsedNs(start));
+         const absl::Duration left = timeout - now.HolderElapsed(start);
          if (!absl::IsUnavailable(status) || left <= kPause) {
            return std::move(done)(std::move(status));
          }

@@ -77,7 +77,7 @@ std::string SessionCore::DescribeStall() const {
   mutex_.RequireHeld();
   const Instant now = loop().Now();
   if (id() == 0 || !now.Reached(lease_.next_attempt().PlusNs(lease_.ttl_ns() / 4))) return "";
-  const absl::Duration late = absl::Nanoseconds(now.HolderElapsedNs(lease_.next_attempt()));
+  const absl::Duration late = now.HolderElapsed(lease_.next_attempt());
   return absl::StrCat(". The client's event loop did not run for at least ",
                       absl::FormatDuration(absl::Floor(late, absl::Milliseconds(100))),
                       ": a callback has blocked it, or the process was paused");

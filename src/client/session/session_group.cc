@@ -80,8 +80,7 @@ void SessionGroup::Add(const SessionPtr& session) {
   // many such sessions, and drop the oldest, which have long expired.
   constexpr std::ptrdiff_t kUnconfirmedMax = 4096;
   const auto is_idle = [](const Entry& entry) { return entry.closer->is_idle(); };
-  std::ptrdiff_t excess =
-      std::count_if(entries_.begin(), entries_.end(), is_idle) - kUnconfirmedMax;
+  std::ptrdiff_t excess = std::ranges::count_if(entries_, is_idle) - kUnconfirmedMax;
   std::erase_if(entries_, [&](const Entry& entry) { return is_idle(entry) && excess-- > 0; });
   clean_at_ = std::max(clean_at_, 2 * entries_.size());
 }

@@ -64,8 +64,8 @@ void HistoryLog::Add(HistoryRecord record, bool ordinary) {
 }
 
 bool HistoryLog::HasUndatedLapse() const {
-  return std::any_of(state_.undated.begin(), state_.undated.end(),
-                     [](const Undated& each) { return EndsLease(each.record); });
+  return std::ranges::any_of(state_.undated,
+                             [](const Undated& each) { return EndsLease(each.record); });
 }
 
 void HistoryLog::DateRecords(std::int64_t now_ns,

@@ -99,7 +99,7 @@ HistoryRecord* HistoryRing::Reader::Peek() {
     std::optional<std::vector<HistoryRecord>> records = DecodeHistoryBlock(*block.bytes);
     Require(records.has_value(), "a block of the history is intact");
     records_ = *std::move(records);
-    if (!query_.newest_first) std::reverse(records_.begin(), records_.end());
+    if (!query_.newest_first) std::ranges::reverse(records_);
     std::erase_if(records_, [this](const HistoryRecord& record) {
       return query_.newest_first ? query_.after != 0 && record.number >= query_.after
                                  : record.number <= query_.after;

@@ -32,7 +32,7 @@ std::string Trimmed(absl::string_view by) { return std::string(absl::StripSuffix
 
 std::uint64_t HashOfName(const Lock& lock) {
   StateHash hash;
-  hash.Add(static_cast<std::uint64_t>(lock.kind));
+  hash.Add(std::to_underlying(lock.kind));
   hash.AddBytes(lock.name);
   return hash.value();
 }
@@ -66,8 +66,8 @@ HistoryEvent EndOf(const Claim& hold, ChangeKind why) {
 
 HistoryRecord RecordOf(const Lock& lock, HistoryEvent event) {
   static_assert(
-      static_cast<int>(HistorySubject::kElection) == static_cast<int>(ObjectKind::kElection) &&
-      static_cast<int>(HistorySubject::kOperation) == static_cast<int>(ObjectKind::kOperation));
+      std::to_underlying(HistorySubject::kElection) == std::to_underlying(ObjectKind::kElection) &&
+      std::to_underlying(HistorySubject::kOperation) == std::to_underlying(ObjectKind::kOperation));
   return {
       .subject = static_cast<HistorySubject>(lock.kind), .event = event, .name = lock.full_name()};
 }
@@ -139,7 +139,7 @@ bool Recorder::RecordsOrdinary(const Lock& lock) const {
   if (prefixes.empty()) return false;
   const bool is_key = lock.kind == ObjectKind::kOperation;
   const std::string of_key = is_key ? lock.full_name() : "";
-  return std::any_of(prefixes.begin(), prefixes.end(), [&](const std::string& prefix) {
+  return std::ranges::any_of(prefixes, [&](const std::string& prefix) {
     return absl::StartsWith(is_key ? of_key : lock.name, prefix);
   });
 }

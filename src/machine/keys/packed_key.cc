@@ -60,8 +60,7 @@ PackedKey::PackedKey(const Lock& key) {
                               static_cast<std::uint32_t>(fields.size()),
                               static_cast<std::uint16_t>(key.name.size()),
                               1};
-  std::copy(fields.begin(), fields.end(),
-            std::copy(key.name.begin(), key.name.end(), memory + kPackedHeadBytes));
+  std::ranges::copy(fields, std::ranges::copy(key.name, memory + kPackedHeadBytes).out);
 }
 
 PackedKey::PackedKey(const PackedKey& other) : block_(other.block_) {

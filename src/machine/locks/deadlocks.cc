@@ -46,7 +46,7 @@ class DeadlockSearch {
       if (wait->set == nullptr) {
         expand(wait);
       } else {
-        std::for_each(wait->set->begin(), wait->set->end(), expand);
+        std::ranges::for_each(*wait->set, expand);
       }
     }
     return std::exchange(steps_, 0);
@@ -208,8 +208,8 @@ class DeadlockSearch {
     steps_ += 1 + part.owners.size() + part.takers.size();
     const auto wait_stuck = [this](std::size_t before) { return nodes_[before].stuck; };
     const auto owner_stuck = [this](std::size_t owner) { return OwnerStuck(owner); };
-    return std::any_of(part.before.begin(), part.before.end(), wait_stuck) ||
-           std::any_of(part.owners.begin(), part.owners.end(), owner_stuck) || LacksPermits(part);
+    return std::ranges::any_of(part.before, wait_stuck) ||
+           std::ranges::any_of(part.owners, owner_stuck) || LacksPermits(part);
   }
   // Clears `stuck` on every wait that is not blocked by a stuck wait or owner, until nothing
   // changes. Returns false if the steps run out, or if the new wait is not stuck.
@@ -220,8 +220,9 @@ class DeadlockSearch {
       // Goes backwards, because a node mostly depends on nodes that were found later.
       for (std::size_t i = nodes_.size(); i-- > 0;) {
         WaitNode& node = nodes_[i];
-        if (!node.stuck || std::any_of(node.parts.begin(), node.parts.end(),
-                                       [this](const Blocked& part) { return PartIsStuck(part); })) {
+        if (!node.stuck || std::ranges::any_of(node.parts, [this](const Blocked& part) {
+              return PartIsStuck(part);
+            })) {
           continue;
         }
         SetFree(node);
@@ -276,7 +277,7 @@ class DeadlockSearch {
       lock = waiting.from_lock;
       node = waiting.from;
     }
-    std::reverse(cycle.begin(), cycle.end());
+    std::ranges::reverse(cycle);
     return cycle;
   }
 

@@ -351,7 +351,7 @@ bool LockCommand::CheckFits(const Lock& lock, const AcquireLock& asked) const {
     return conflict("this owner holds the lock '", lock.name,
                     "' exclusively and cannot share it too: downgrade it");
   }
-  if (lock.shares == nullptr || lock.shares->owners.count({session_.id, asked.owner}) == 0) {
+  if (lock.shares == nullptr || !lock.shares->owners.contains({session_.id, asked.owner})) {
     return true;
   }
   if (asked.reentrant && shared && !lock.queue.empty()) {

@@ -128,8 +128,8 @@ bool LockCommand::CheckAll(const AcquireAll& all) const {
     if (part.mode == LockMode::kExclusive) whole.mode = part.mode;
     names.push_back(part.name);
   }
-  std::sort(names.begin(), names.end());
-  const auto twice = std::adjacent_find(names.begin(), names.end());
+  std::ranges::sort(names);
+  const auto twice = std::ranges::adjacent_find(names);
   if (twice != names.end()) return invalid("the lock '", *twice, "' is asked for twice");
   whole.delay_ns = all.delay_ns;
   whole.owner = all.owner;
@@ -141,10 +141,8 @@ bool LockCommand::HasRoomForAll(const std::vector<Lock*>& locks, bool to_wait) c
   const Limits& limits = core_->limits;
   const auto full = [this](const auto&... why) { return Fail(ReplyCode::kLimit, why...); };
   const std::uint64_t count = table_.count(ObjectKind::kLock);
-  const auto added =
-      static_cast<std::uint64_t>(std::count_if(locks.begin(), locks.end(), [](const Lock* lock) {
-        return lock == nullptr || !lock->counted();
-      }));
+  const auto added = static_cast<std::uint64_t>(std::ranges::count_if(
+      locks, [](const Lock* lock) { return lock == nullptr || !lock->counted(); }));
   if (count + added > limits.locks_max) {
     return full("the cluster has ", count, " locks, and ", added,
                 " more would pass its limit; wait until some are released",
@@ -157,8 +155,7 @@ bool LockCommand::HasRoomForAll(const std::vector<Lock*>& locks, bool to_wait) c
   }
   if (!to_wait) return true;
   return HasRoomForWaits(locks.size()) &&
-         std::all_of(locks.begin(), locks.end(),
-                     [&](const Lock* lock) { return HasRoomToWait(lock, false); });
+         std::ranges::all_of(locks, [&](const Lock* lock) { return HasRoomToWait(lock, false); });
 }
 
 }  // namespace tenure::machine

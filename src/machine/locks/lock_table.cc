@@ -121,8 +121,7 @@ void LockTable::ForEachPrefixOf(absl::string_view name,
   for (auto it = prefixes_.upper_bound(name); it != prefixes_.begin();
        it = prefixes_.upper_bound(name)) {
     const auto [before, prefix] = *--it;
-    const auto differs =
-        std::mismatch(before.begin(), before.end(), name.begin(), name.end()).first;
+    const auto differs = std::ranges::mismatch(before, name).in1;
     auto length = static_cast<std::size_t>(differs - before.begin());
     if (differs == before.end()) {
       visit(*prefix);
@@ -153,7 +152,7 @@ void LockTable::ForEachPrefixOf(absl::string_view name,
   lock->name.append(name.name.data(), name.name.size());
   lock->name_hash = name.hash;
   lock->epoch = core_->epoch;
-  ++counts_[static_cast<std::size_t>(name.kind)];
+  ++counts_[std::to_underlying(name.kind)];
   // An earlier election or key of this name may have been evicted with its history. So changes up
   // to `forgotten_through` count as dropped.
   if (name.kind != ObjectKind::kLock) {
@@ -170,12 +169,12 @@ void LockTable::Use(Lock& lock) {
   core_->Touch(lock);
   idle_.erase(lock.history->idle);
   lock.history->idle = 0;
-  ++counts_[static_cast<std::size_t>(lock.kind)];
+  ++counts_[std::to_underlying(lock.kind)];
 }
 
 void LockTable::Retire(Lock& lock) {
   if (!lock.counted()) return;
-  std::uint64_t& count = counts_[static_cast<std::size_t>(lock.kind)];
+  std::uint64_t& count = counts_[std::to_underlying(lock.kind)];
   Require(count > 0, "a retired lock was included in the count");
   --count;
   if (lock.history == nullptr || lock.kind == ObjectKind::kOperation) {
@@ -241,7 +240,7 @@ Lock* LockTable::Restore(std::unique_ptr<Lock> lock) {
       restored->history->bytes += PrefixChangeBytes(change);
   }
   if (restored->counted()) {
-    ++counts_[static_cast<std::size_t>(restored->kind)];
+    ++counts_[std::to_underlying(restored->kind)];
   } else if (!idle_.emplace(restored->history->idle, restored).second) {
     return nullptr;
   }
@@ -252,7 +251,7 @@ bool LockTable::Restore(PackedKey key) {
   if (Find({ObjectKind::kOperation, key.name()}) != nullptr || !packed_.Add(std::move(key))) {
     return false;
   }
-  ++counts_[static_cast<std::size_t>(ObjectKind::kOperation)];
+  ++counts_[std::to_underlying(ObjectKind::kOperation)];
   return true;
 }
 

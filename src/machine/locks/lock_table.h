@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <utility>
 #include <vector>
 
 #include "absl/container/btree_map.h"
@@ -57,7 +58,7 @@ class LockTable {
   void ForEachPrefixOf(absl::string_view name, absl::FunctionRef<void(Lock&)> visit) const;
   bool has_prefixes() const { return !prefixes_.empty(); }
   // The number of objects of that kind, without idle ones that are kept only for their histories.
-  std::uint64_t count(ObjectKind kind) const { return counts_[static_cast<std::size_t>(kind)]; }
+  std::uint64_t count(ObjectKind kind) const { return counts_[std::to_underlying(kind)]; }
 
   // Adds a new object. The name must not be in the table yet.
   Lock* Create(const Name& name);

@@ -75,9 +75,7 @@ class Locks {
   void DenyWait(Session& session, Sequence sequence);
 
   const LockTable& table() const { return table_; }
-  std::uint64_t waiter_count(ObjectKind kind) const {
-    return waiters_[static_cast<std::size_t>(kind)];
-  }
+  std::uint64_t waiter_count(ObjectKind kind) const { return waiters_[std::to_underlying(kind)]; }
   const NamedWaits& named_waits() const { return named_; }
   const Reads& reads() const { return reads_; }
   const KeyUsage& key_usage() const { return key_usage_; }

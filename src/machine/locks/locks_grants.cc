@@ -50,7 +50,7 @@ void Locks::HashRequest(const LockRequest& request) {
   if (request.mode == LockMode::kExclusive && request.delay_ns == 0 && request.owner.empty()) {
     return;
   }
-  core_->hash.Add(static_cast<std::uint64_t>(request.mode));
+  core_->hash.Add(std::to_underlying(request.mode));
   core_->hash.Add(request.permits);
   core_->hash.AddSigned(request.delay_ns);
   core_->hash.AddBytes(request.owner);
@@ -65,7 +65,7 @@ void Locks::Link(std::unique_ptr<Wait> owned) {
     ++lock.history->candidates[wait->priority];
   }
   ++wait->session->waits;
-  if (!wait->observes) ++waiters_[static_cast<std::size_t>(lock.kind)];
+  if (!wait->observes) ++waiters_[std::to_underlying(lock.kind)];
   if (wait->deadline_ns != kWaitForever) timers_.Add(wait->deadline_ns, wait->id, {wait});
   if (!wait->owner.empty()) named_.try_emplace({wait->session->id, wait->owner, wait->id}, wait);
 }
@@ -82,7 +82,7 @@ std::unique_ptr<Wait> Locks::Unlink(Wait* wait) {
     if (--candidates->second == 0) lock.history->candidates.erase(candidates);
   }
   --wait->session->waits;
-  if (!wait->observes) --waiters_[static_cast<std::size_t>(lock.kind)];
+  if (!wait->observes) --waiters_[std::to_underlying(lock.kind)];
   if (wait->deadline_ns != kWaitForever) timers_.Remove(wait->deadline_ns, wait->id);
   if (!wait->owner.empty()) named_.erase({wait->session->id, wait->owner, wait->id});
   if (lock.kind == ObjectKind::kOperation) table_.MayPack(lock);

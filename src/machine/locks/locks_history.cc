@@ -69,7 +69,7 @@ void Locks::Record(Lock& lock, Change change) {
     }
   }
   core_->hash.Add(change.revision);
-  core_->hash.Add(static_cast<std::uint64_t>(change.kind));
+  core_->hash.Add(std::to_underlying(change.kind));
   const bool prefix = lock.kind == kPrefixKind;
   if (prefix) history.bytes += PrefixChangeBytes(change);
   history.changes.push_back(std::move(change));

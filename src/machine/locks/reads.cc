@@ -208,8 +208,8 @@ void Reads::Read(const ListHolders& list, Reply& reply) const {
 // ---- Elections
 
 std::deque<Change>::const_iterator Reads::FirstChangeAfter(const History& history, Revision after) {
-  return std::partition_point(history.changes.begin(), history.changes.end(),
-                              [after](const Change& change) { return change.revision <= after; });
+  return std::ranges::partition_point(
+      history.changes, [after](const Change& change) { return change.revision <= after; });
 }
 
 bool Reads::CopyChanges(const History& history, Revision after, std::vector<Change>& changes) {

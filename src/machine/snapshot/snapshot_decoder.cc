@@ -121,9 +121,8 @@ class SnapshotDecoder::Impl {
     };
     codec::Input input(bytes);
     const std::uint32_t tag = input.NextTag();
-    const auto* const reader = std::find_if(
-        std::begin(kReaders), std::end(kReaders),
-        [tag](const auto& each) { return tag == codec::Tag(each.first, codec::kBytes); });
+    const auto* const reader = std::ranges::find_if(
+        kReaders, [tag](const auto& each) { return tag == codec::Tag(each.first, codec::kBytes); });
     const bool known = reader != std::end(kReaders);
     if (tag != 0 && !known) input.Skip(tag);
     const absl::string_view content = known ? input.Bytes() : "";

@@ -103,7 +103,7 @@ bool AuditLog::Admit(Event& event, const Line& line, bool proved) {
   if (!proved && client.reasons.size() < kReasonsPerHost) {
     Digest reason;
     reason.Add(line.why);
-    new_reason = std::count(client.reasons.begin(), client.reasons.end(), reason.value()) == 0;
+    new_reason = !std::ranges::contains(client.reasons, reason.value());
     if (new_reason) client.reasons.push_back(reason.value());
   }
   if (client.written > 0) {

@@ -225,11 +225,10 @@ bool Permissions::Allows(const ClientIdentity& who, Role role, const std::string
   };
   const auto may = [&](const std::string& client) {
     const auto found = clients_.find(client);
-    return found != clients_.end() &&
-           std::any_of(found->second.begin(), found->second.end(), allows);
+    return found != clients_.end() && std::ranges::any_of(found->second, allows);
   };
   return may(kToken + who.token_digest) ||
-         std::any_of(who.names.begin(), who.names.end(), [&](const std::string& certificate) {
+         std::ranges::any_of(who.names, [&](const std::string& certificate) {
            return may(kCertificate + machine::CanonicalName(certificate));
          });
 }

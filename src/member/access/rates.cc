@@ -69,9 +69,8 @@ std::string Rates::Charge(const machine::Machine& machine, const std::string& cl
   if (reserved) return "";
   const std::vector<std::string> names = NamesOf(command.operation);
   for (const Quota& quota : quotas) {
-    const bool concerned = std::any_of(names.begin(), names.end(), [&](const std::string& name) {
-      return machine::Covers(quota, name);
-    });
+    const bool concerned = std::ranges::any_of(
+        names, [&](const std::string& name) { return machine::Covers(quota, name); });
     if (!concerned) continue;
     if (std::string why = full(quota, names_[quota.whose]); !why.empty()) return why;
   }

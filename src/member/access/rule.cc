@@ -76,7 +76,7 @@ absl::StatusOr<std::string> AsDisplayed(absl::string_view line) {
     line.remove_prefix(character.size());
     const auto among = [character](const auto& list) {
       return !absl::ascii_isgraph(static_cast<unsigned char>(character[0])) &&
-             std::find(std::begin(list), std::end(list), character) != std::end(list);
+             std::ranges::contains(list, character);
     };
     if (!among(kInvisible)) absl::StrAppend(&seen, among(kSpaces) ? " " : character);
   }
@@ -214,8 +214,7 @@ absl::StatusOr<std::vector<Rule>> RulesOf(const std::vector<Word>& words, ReadIt
     const absl::StatusOr<std::string> client = token ? TokenDigest(who) : read_name(who);
     if (!client.ok()) return client.status();
     for (const Item& what : words[2]) {
-      const auto* const found =
-          std::find(std::begin(kRoles), std::end(kRoles), absl::AsciiStrToLower(what.text));
+      const auto* const found = std::ranges::find(kRoles, absl::AsciiStrToLower(what.text));
       if (found == std::end(kRoles)) {
         return ParseError("'", Shown(what.text), "' is not a role; the roles are ",
                           absl::StrJoin(kRoles, ", "));
@@ -237,7 +236,7 @@ absl::StatusOr<std::vector<Rule>> RulesOf(const std::vector<Word>& words, ReadIt
 
 }  // namespace
 
-absl::string_view NameOf(machine::Role role) { return kRoles[static_cast<std::size_t>(role)]; }
+absl::string_view NameOf(machine::Role role) { return kRoles[std::to_underlying(role)]; }
 
 absl::string_view FormOfRules() {
   return "a rule is `certificate NAME ROLE PREFIX`, such as `certificate orders.example.com use "

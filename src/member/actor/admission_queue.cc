@@ -34,8 +34,7 @@ AdmissionQueue::AdmissionQueue(std::size_t size_max)
 
 void AdmissionQueue::Add(RequesterRef requester, std::vector<ClientRequest> requests) {
   if (!surplus_.empty() || next_.size() + requests.size() > per_turn_) {
-    const auto work =
-        std::stable_partition(requests.begin(), requests.end(), std::not_fn(IsNewWork));
+    const auto work = std::ranges::stable_partition(requests, std::not_fn(IsNewWork)).begin();
     surplus_.Add(requester, {std::move_iterator(work), std::move_iterator(requests.end())});
     requests.erase(work, requests.end());
   }

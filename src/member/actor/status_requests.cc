@@ -86,7 +86,7 @@ Instant StatusRequests::GraceEnd(const PendingStatus& status) const {
   for (const MemberId& voter : VotersUnheardSince(status.since)) {
     if (reporter_.IsDisconnected(voter.name)) continue;
     const Instant unanswered = core().progress(voter).value().contact + heartbeat();
-    const absl::Duration used = absl::Nanoseconds(status.since.LeaderElapsedNs(unanswered));
+    const absl::Duration used = status.since.LeaderElapsed(unanswered);
     grace = std::max(grace, kSlowVoterGrace - used);
   }
   return *status.confirmed + std::min(grace, kSlowVoterGrace);

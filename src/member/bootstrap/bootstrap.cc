@@ -167,7 +167,7 @@ void Bootstrap::On(const Sender& sender, const BootstrapStart& start) {
 // ---- Probes (rule 7)
 
 bool Bootstrap::IsInList(const raft::Server& server) const {
-  return std::ranges::count(context_.options().members, Peer{server.id.name, server.address}) > 0;
+  return std::ranges::contains(context_.options().members, Peer{server.id.name, server.address});
 }
 
 void Bootstrap::On(const Sender& sender, const Probe& probe) {
@@ -209,8 +209,8 @@ void Bootstrap::OnOtherCluster(const MemberId& from, const Probe& probe) {
   OtherCluster other{probe, from};
   // A member that has entered a cluster but has no configuration yet follows any probing cluster,
   // because it has no data to lose.
-  const bool is_successor = std::ranges::count(probe.configuration->line, context_.cluster(),
-                                               &raft::Ancestor::cluster) > 0;
+  const bool is_successor = std::ranges::contains(probe.configuration->line, context_.cluster(),
+                                                  &raft::Ancestor::cluster);
   if (is_successor || !directory_.has_configuration()) {
     findings_.successor = std::move(other);
     return;

@@ -252,7 +252,7 @@ void Formation::MaybeComplete() {
 // ---- Accepting (rules 4, 6 and 7)
 
 bool Formation::IsOwn(const ClusterId& proposal) const {
-  return std::ranges::count(own_, proposal) > 0;
+  return std::ranges::contains(own_, proposal);
 }
 
 void Formation::OnProposal(const MemberId& from, const Proposal& proposal) {

@@ -25,11 +25,11 @@ void PeerDirectory::SetConfiguration(std::shared_ptr<const raft::Configuration> 
 }
 
 bool PeerDirectory::CameFrom(const ClusterId& cluster) const {
-  return std::ranges::count(configuration_->line, cluster, &raft::Ancestor::cluster) > 0;
+  return std::ranges::contains(configuration_->line, cluster, &raft::Ancestor::cluster);
 }
 
 bool PeerDirectory::Listed(const std::string& name) const {
-  return std::ranges::count(context_.options().members, name, &Peer::name) > 0;
+  return std::ranges::contains(context_.options().members, name, &Peer::name);
 }
 
 bool PeerDirectory::Known(const std::string& name) const {
@@ -38,7 +38,7 @@ bool PeerDirectory::Known(const std::string& name) const {
     if (FindName(*servers, name) != nullptr) return true;
   }
   return Listed(name) || welcome_.contains(name) ||
-         std::ranges::count(introduced_, name, &Peer::name) > 0;
+         std::ranges::contains(introduced_, name, &Peer::name);
 }
 
 std::set<std::string> PeerDirectory::OthersAnd(std::set<std::string> names) const {
@@ -50,7 +50,7 @@ std::set<std::string> PeerDirectory::OthersAnd(std::set<std::string> names) cons
 }
 
 bool PeerDirectory::Introduce(const Peer& peer) {
-  if (std::ranges::count(introduced_, peer) > 0) return false;
+  if (std::ranges::contains(introduced_, peer)) return false;
   introduced_.push_back(peer);
   if (introduced_.size() > kIntroducedKept) introduced_.erase(introduced_.begin());
   context_.host().OnIntroduced();

@@ -40,7 +40,7 @@ bool AddressBook::Knows(const std::string& name, const std::string& address) con
   const auto entry = entries_.find(name);
   if (entry == entries_.end()) return false;
   const std::vector<std::string>& addresses = entry->second.addresses;
-  return std::find(addresses.begin(), addresses.end(), address) != addresses.end();
+  return std::ranges::contains(addresses, address);
 }
 
 Peer AddressBook::Of(const std::string& name) const {

@@ -74,8 +74,8 @@ bool Record(raft::Attested& record, const raft::Message& message, const MemberId
 
 void Attestations::Heard(const MemberId& from, const raft::Message& message,
                          const MemberId& receiver, TermOf term_of) {
-  auto record = std::find_if(records_.begin(), records_.end(),
-                             [&](const raft::Attested& each) { return each.who == from; });
+  auto record =
+      std::ranges::find_if(records_, [&](const raft::Attested& each) { return each.who == from; });
   if (record != records_.end()) {
     changed_ |= Record(*record, message, receiver, term_of);
     return;
@@ -119,8 +119,7 @@ StoredState::StoredState(const Recovered& recovered)
 bool StoredState::Holds(Index index, Term term) const {
   if (index <= trimmed_through_) return true;
   if (index > last_index_) return false;
-  const auto after = std::upper_bound(runs_.begin(), runs_.end(), index,
-                                      [](Index i, const Run& run) { return i < run.first; });
+  const auto after = std::ranges::upper_bound(runs_, index, {}, &Run::first);
   return term == 0 || (after != runs_.begin() && std::prev(after)->term == term);
 }
 

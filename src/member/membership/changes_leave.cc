@@ -73,13 +73,12 @@ bool Changes::AdvanceLeave(const PendingChange& change) {
   if (!members_.MayConfigure()) return false;
   const raft::Configuration& now = core().configuration();
   const auto leaves = [this](const raft::Server& server) { return leaving_.contains(server.id); };
-  const bool votes = std::any_of(now.voters.begin(), now.voters.end(),
-                                 [&who](const raft::Server& server) { return server.id == who; });
+  const bool votes = std::ranges::any_of(
+      now.voters, [&who](const raft::Server& server) { return server.id == who; });
   const bool alone = now.voters.size() == 1;
   // A learner may stop at once. So may a voter if it is the only member, or if all voters are
   // leaving, because then no member would remain to keep the data.
-  if (!votes ||
-      (alone ? now.learners.empty() : std::all_of(now.voters.begin(), now.voters.end(), leaves))) {
+  if (!votes || (alone ? now.learners.empty() : std::ranges::all_of(now.voters, leaves))) {
     return Done(change);
   }
   raft::Configuration next = now;
@@ -142,7 +141,7 @@ bool Changes::AdvancePause(const PendingChange& change) {
   const std::string& name = change.change.name;
   const std::vector<raft::Server>& voters = core().configuration().voters;
   if (FindName(voters, name) == nullptr) return Done(change);
-  const auto others = std::count_if(voters.begin(), voters.end(), [&](const raft::Server& voter) {
+  const auto others = std::ranges::count_if(voters, [&](const raft::Server& voter) {
     return voter.id.name != name && StaysReady(voter, change);
   });
   const std::size_t needed = std::min(voters.size() / 2 + 1, voters.size() - 1);
@@ -158,8 +157,7 @@ bool Changes::AnotherIsRunning(const MemberId& than) const {
     return server.id.name != than.name &&
            ((progress.has_value() && progress->active) || peers().Present(server.id.name, Now()));
   };
-  return std::any_of(now.voters.begin(), now.voters.end(), is_there) ||
-         std::any_of(now.learners.begin(), now.learners.end(), is_there);
+  return std::ranges::any_of(now.voters, is_there) || std::ranges::any_of(now.learners, is_there);
 }
 
 }  // namespace tenure::member

@@ -78,8 +78,8 @@ bool Members::Answers(const MemberId& id) const {
 
 // A change would block the cluster if no majority of the new voters answers.
 bool Members::MajorityAnswers(const std::vector<raft::Server>& voters) const {
-  const auto answers = std::count_if(voters.begin(), voters.end(),
-                                     [this](const raft::Server& s) { return Answers(s.id); });
+  const auto answers =
+      std::ranges::count_if(voters, [this](const raft::Server& s) { return Answers(s.id); });
   return static_cast<std::size_t>(answers) >= voters.size() / 2 + 1;
 }
 
@@ -304,8 +304,7 @@ void Members::AskForLosses() {
 
 bool Members::IsToBeAdded(const std::string& name) const {
   const std::vector<Peer> added = host_.ToBeAdded();
-  return std::any_of(added.begin(), added.end(),
-                     [&name](const Peer& peer) { return peer.name == name; });
+  return std::ranges::any_of(added, [&name](const Peer& peer) { return peer.name == name; });
 }
 
 bool Members::IsLeaderlessLearner() const {
@@ -348,7 +347,7 @@ void Members::OnConfiguration(std::shared_ptr<const raft::Configuration> configu
 bool Members::IsSucceeded(const Peer& peer) const {
   if (!has_core() || HasName(peer.name)) return false;
   const std::vector<raft::Server>& voters = core().configuration().voters;
-  return std::ranges::find(voters, peer.address, &raft::Server::address) != voters.end();
+  return std::ranges::contains(voters, peer.address, &raft::Server::address);
 }
 
 void Members::TellDeparted() {

@@ -45,7 +45,7 @@ std::vector<std::string> Recovery::MayStillDecide(const std::vector<std::string>
       if (core().lost(server.id)) continue;
       ++kept;
       here |= server.id == self();
-      if (std::ranges::find(lost, server.id.name) == lost.end() && !Abstains(server.id)) ++left;
+      if (!std::ranges::contains(lost, server.id.name) && !Abstains(server.id)) ++left;
     }
     const std::size_t quorum = half->size() / 2 + 1;
     const bool together = !here && left == kept && core().RestCanDecide(*half);
@@ -72,7 +72,7 @@ std::string Recovery::WhyNotRecover(const ChangeMembers& change) const {
                         "returns when it is started, and `tenure member add "
                         "--replace` takes another one for a member that is gone");
   }
-  if (std::find(change.lost.begin(), change.lost.end(), self().name) != change.lost.end()) {
+  if (std::ranges::contains(change.lost, self().name)) {
     return absl::StrCat(self().name,
                         " is the member to recover from, so it cannot be named in --lost");
   }

@@ -40,9 +40,9 @@ bool HoldsMore(const Hello& says, const LogEnd& than) { return LogEnd::Of(says) 
 
 bool Recovery::CameFrom(const ClusterId& cluster) const {
   const std::vector<raft::Ancestor>& ancestors = core().configuration().line;
-  return std::find(left_.begin(), left_.end(), cluster) != left_.end() ||
-         std::any_of(ancestors.begin(), ancestors.end(),
-                     [&](const raft::Ancestor& each) { return each.cluster == cluster; });
+  return std::ranges::contains(left_, cluster) ||
+         std::ranges::any_of(ancestors,
+                             [&](const raft::Ancestor& each) { return each.cluster == cluster; });
 }
 
 // Each question has a new number, so that earlier answers do not count.
@@ -69,7 +69,7 @@ void Recovery::AskToAgree() {
 }
 
 bool Recovery::IsNamedLost(const std::string& name) const {
-  return std::ranges::count(asking_->changes.front().change.lost, name) > 0;
+  return std::ranges::contains(asking_->changes.front().change.lost, name);
 }
 
 std::string Recovery::AdviceToLookAt(const std::string& name) const {
@@ -345,7 +345,7 @@ conditions::RecoveryAdvice Recovery::Advice() const {
     }
   }
   for (const HeardLog& heard : Hearsay()) {
-    if (!heard.answers && std::ranges::count(silent, heard.name) == 0) silent.push_back(heard.name);
+    if (!heard.answers && !std::ranges::contains(silent, heard.name)) silent.push_back(heard.name);
   }
   const bool was_removed = FindName(core().configuration().voters, self().name) == nullptr &&
                            FindName(core().configuration().learners, self().name) == nullptr;

@@ -24,8 +24,8 @@ constexpr std::int64_t kConflictShownHeartbeats = 40;
 // cluster: the member may have followed a recovery and crashed before it had the first entry.
 raft::Ancestor Recovery::InheritedAncestor(const std::vector<raft::Ancestor>& ancestors) const {
   const auto find = [&ancestors](const ClusterId& cluster) {
-    return std::find_if(ancestors.begin(), ancestors.end(),
-                        [&](const raft::Ancestor& each) { return each.cluster == cluster; });
+    return std::ranges::find_if(
+        ancestors, [&](const raft::Ancestor& each) { return each.cluster == cluster; });
   };
   const std::vector<raft::Ancestor>& own = core().configuration().line;
   auto at = own.empty() ? ancestors.end() : find(own.back().cluster);
@@ -124,9 +124,9 @@ void Recovery::OnForeignCluster(const OtherCluster& another) {
   const std::vector<raft::Ancestor>& ancestors = another.probe.configuration->line;
   const std::string& peer = another.from.name;
   const ClusterId& theirs = another.probe.cluster;
-  if (CameFrom(theirs) ||
-      std::any_of(ancestors.begin(), ancestors.end(),
-                  [this](const raft::Ancestor& each) { return CameFrom(each.cluster); })) {
+  if (CameFrom(theirs) || std::ranges::any_of(ancestors, [this](const raft::Ancestor& each) {
+        return CameFrom(each.cluster);
+      })) {
     return ReportConflict(conditions::SameOrigin(peer, theirs, host_.cluster()));
   }
   // The operator has just chosen the restored data, so this member keeps it and waits.

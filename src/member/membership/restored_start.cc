@@ -32,7 +32,7 @@ absl::StatusOr<machine::Genesis> GenesisOfRestored(const MemberView& host) {
   const std::vector<raft::Server>& voters = host.core()->configuration().voters;
   const bool all_new =
       host.peers().AllAssertNew() &&
-      std::all_of(voters.begin(), voters.end(), [&host](const raft::Server& voter) {
+      std::ranges::all_of(voters, [&host](const raft::Server& voter) {
         return voter.id == host.self() || host.peers().HeardIncarnation(voter.id.name) != 0;
       });
   return GenesisOfSuccessor(host.options(), all_new, host.WallClock());
@@ -99,7 +99,7 @@ bool RestoredStart::NoOtherClusterLives() const {
     return answer.has_value() && (!answer->says.in || answer->cluster == host_.cluster());
   };
   return quiet_questions_ == kQuietQuestions ||
-         std::all_of(members_.listed().begin(), members_.listed().end(), accounted_for);
+         std::ranges::all_of(members_.listed(), accounted_for);
 }
 
 void RestoredStart::ProposeIfReady(std::int64_t stamp_ns) {

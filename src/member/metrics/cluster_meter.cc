@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <utility>
 #include <variant>
 
 #include "base/require.h"
@@ -62,7 +63,7 @@ ClusterMeter::ClusterMeter(Tallies& tallies)
     kinds_[i].wait = tallies.NewHistogram(metric::kWait, {{"kind", kKindLabels[i]}});
     kinds_[i].hold = tallies.NewHistogram(metric::kHold, {{"kind", kKindLabels[i]}});
     for (const HistoryEvent loss : {kExpired, kLapsed, kBroken, kTakenOver, kEndedByRecovery}) {
-      kinds_[i].lost[static_cast<std::size_t>(loss)] = tallies.NewCounter(
+      kinds_[i].lost[std::to_underlying(loss)] = tallies.NewCounter(
           metric::kGrantsLost, {{"kind", kKindLabels[i]}, {"reason", HistoryName(loss)}});
     }
   }
@@ -92,11 +93,11 @@ void ClusterMeter::OnBegin(const Begin& begin, const Reply& reply) {
 }
 
 void ClusterMeter::OnGranted(ObjectKind kind, std::int64_t waited_ns) {
-  kinds_[static_cast<std::size_t>(kind)].wait->ObserveNs(waited_ns);
+  kinds_[std::to_underlying(kind)].wait->ObserveNs(waited_ns);
 }
 
 void ClusterMeter::OnEnded(ObjectKind kind, HistoryEvent how, std::int64_t held_ns) {
-  const OfKind& of_kind = kinds_[static_cast<std::size_t>(kind)];
+  const OfKind& of_kind = kinds_[std::to_underlying(kind)];
   of_kind.hold->ObserveNs(held_ns);
   if (IsLoss(how)) CountByEnum(of_kind.lost, how);
 }

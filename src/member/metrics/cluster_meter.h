@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <iterator>
+#include <utility>
 
 #include "base/tallies.h"
 #include "machine/meter.h"
@@ -29,7 +30,7 @@ class ClusterMeter final : public machine::Meter {
  private:
   // Indexed by HistoryEvent. Null for an event that is not counted.
   using ByEnd =
-      std::array<Tallies::Counter*, static_cast<std::size_t>(HistoryEvent::kEndedByRecovery) + 1>;
+      std::array<Tallies::Counter*, std::to_underlying(HistoryEvent::kEndedByRecovery) + 1>;
   struct OfKind {
     Tallies::Histogram* wait = nullptr;
     Tallies::Histogram* hold = nullptr;
@@ -43,7 +44,7 @@ class ClusterMeter final : public machine::Meter {
   Tallies::Histogram* const lease_left_;
   Tallies::Counter* const commands_;
   // Indexed by ReplyCode.
-  std::array<Tallies::Counter*, static_cast<std::size_t>(ReplyCode::kDeadlock) + 1> refused_ = {};
+  std::array<Tallies::Counter*, std::to_underlying(ReplyCode::kDeadlock) + 1> refused_ = {};
   Tallies::Counter* const replayed_;
   Tallies::Counter* const in_progress_;
   Tallies::Counter* const mismatched_;

@@ -22,8 +22,8 @@ GaugeSet::GaugeSet(std::shared_ptr<MetricSink> sink, MetricLabels common,
 }
 
 void GaugeSet::SetValue(const MetricInfo& metric, double value, Labels labels) {
-  const auto family = std::find_if(families_.begin(), families_.end(),
-                                   [&metric](const Family& one) { return one.metric == &metric; });
+  const auto family = std::ranges::find_if(
+      families_, [&metric](const Family& one) { return one.metric == &metric; });
   Require(family != families_.end(), "a gauge is described before it is set");
   Series& series = FindOrOpen(*family, labels);
   if (!std::exchange(series.in_round, true) && series.gauge != nullptr) series.gauge->Set(value);
@@ -35,8 +35,7 @@ GaugeSet::Series& GaugeSet::FindOrOpen(Family& family, Labels labels) {
   };
   for (Series& series : family.series) {
     const std::vector<std::string>& values = series.label_values;
-    if (std::equal(values.begin(), values.end(), labels.begin(), labels.end(), is_value_of))
-      return series;
+    if (std::ranges::equal(values, labels, is_value_of)) return series;
   }
   Series& series = family.series.emplace_back();
   MetricLabels all = common_;

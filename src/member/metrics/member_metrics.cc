@@ -47,7 +47,7 @@ MemberMetrics::MemberMetrics(const MemberView* host, Transport* transport, Respo
       update_at_(loop_.Now()),
       slow_update_at_(update_at_) {
   for (const auto& [refusal, label] : kRefusalLabels) {
-    refusals_[static_cast<std::size_t>(refusal)] =
+    refusals_[std::to_underlying(refusal)] =
         tallies_.NewCounter(metric::kRequestsRefused, {{"reason", label}});
   }
 }

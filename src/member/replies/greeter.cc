@@ -70,7 +70,7 @@ ClusterView Greeter::View() const {
     for (const auto* part :
          {&configuration.voters, &configuration.voters_outgoing, &configuration.learners}) {
       for (const raft::Server& server : *part) {
-        if (std::find(view.members.begin(), view.members.end(), server) == view.members.end()) {
+        if (!std::ranges::contains(view.members, server)) {
           view.members.push_back(server);
         }
       }

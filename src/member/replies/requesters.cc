@@ -107,7 +107,7 @@ void Requesters::RemoveForwardedIf(absl::FunctionRef<bool(std::uint32_t)> gone) 
     slots.push_back(entry.second);
     return true;
   });
-  std::sort(slots.begin(), slots.end());  // a fixed order keeps simulations repeatable
+  std::ranges::sort(slots);  // a fixed order keeps simulations repeatable
   for (const std::uint32_t slot : slots) Free(slot);
 }
 

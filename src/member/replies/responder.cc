@@ -127,7 +127,7 @@ void Responder::Refuse(const RequestRef& request, Refusal refusal, std::string m
   if (requester == nullptr) return;
   ClientReply& answer = AddReply(request, *requester);
   answer.refusal = refusal;
-  ++refusal_counts_.at(static_cast<std::size_t>(refusal));
+  ++refusal_counts_.at(std::to_underlying(refusal));
   answer.message = std::move(message);
   if (refusal == Refusal::kNotLeader) answer.leader_address = host_.LeaderAddress();
 }

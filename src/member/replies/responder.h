@@ -60,7 +60,7 @@ class Responder {
   void AnswerGreeting(const RequestRef& request, std::shared_ptr<const ClusterView> view);
   void Refuse(const RequestRef& request, Refusal refusal, std::string message);
   // How many requests were refused since the last call, by Refusal.
-  static constexpr std::size_t kRefusalKinds = static_cast<std::size_t>(Refusal::kDenied) + 1;
+  static constexpr std::size_t kRefusalKinds = std::to_underlying(Refusal::kDenied) + 1;
   std::array<std::uint64_t, kRefusalKinds> PopRefusalCounts() {
     return std::exchange(refusal_counts_, {});
   }

@@ -127,7 +127,7 @@ std::optional<RequesterRef> Responder::HandleRequests(const MemberId& from,
       ClientReply& reply = message.replies.emplace_back();
       reply.id = request.id;
       reply.refusal = full ? Refusal::kOverloaded : Refusal::kNotLeader;
-      ++refusal_counts_[static_cast<std::size_t>(reply.refusal)];
+      ++refusal_counts_[std::to_underlying(reply.refusal)];
       reply.message = full ? "too many callers" : host_.NotLeaderMessage();
       if (!full) reply.leader_address = host_.LeaderAddress();
     }
@@ -196,7 +196,7 @@ void Responder::FailTimedOut() {
     for (const auto& [id, forwarded] : requester.forwarded) {
       if (host_.Now().Reached(forwarded.since + ForwardTimeout(forwarded.kind))) lost.push_back(id);
     }
-    std::sort(lost.begin(), lost.end());
+    std::ranges::sort(lost);
     for (const std::uint64_t id : lost) {
       requester.forwarded.erase(id);
       Refuse({ref, id}, Refusal::kUncertain, "no answer from the leader");
@@ -216,7 +216,7 @@ void Responder::OnLeaderChanged() {
     requester.forwarded.clear();
     requester.answers = 0;
     requester.chain_end = 0;
-    std::sort(lost.begin(), lost.end());
+    std::ranges::sort(lost);
     for (const auto& [id, changes] : lost) {
       if (changes) {
         Refuse({ref, id}, Refusal::kUncertain,

@@ -94,7 +94,7 @@ bool Reporter::MayStopOne(absl::Span<const MemberId> unheard) const {
   if (!links_.Missing(statuses).empty()) return false;
   const auto ready = std::ranges::count_if(voters, [&](const raft::Server& voter) {
     return members_.MayTakeOver(voter.id) && !disks_.Of(voter.id).hangs &&
-           std::ranges::count(unheard, voter.id) == 0;
+           !std::ranges::contains(unheard, voter.id);
   });
   const auto quorum = std::ssize(voters) / 2 + 1;
   return ready > quorum;

@@ -15,8 +15,7 @@ constexpr std::uint64_t kLoggedSnapshotBytes = 16 << 20;
 constexpr absl::Duration kProgressEvery = absl::Seconds(2);
 
 std::string TimeSince(Instant since, Instant now) {
-  return absl::FormatDuration(
-      absl::Ceil(absl::Nanoseconds(now.HolderElapsedNs(since)), absl::Milliseconds(1)));
+  return absl::FormatDuration(absl::Ceil(now.HolderElapsed(since), absl::Milliseconds(1)));
 }
 
 }  // namespace

@@ -105,8 +105,8 @@ std::optional<Condition> TroubleLog::LeaderChanges(Instant now) const {
   // It ends only after a quiet minute, so that a rate near the threshold is one trouble.
   const Instant since = leader_changes_.is_open() ? led_terms_.back() : led_terms_.front();
   if (now.Reached(since + kManyTermsWithin)) return std::nullopt;
-  return conditions::LeaderChangesOften(
-      kManyTerms, absl::Nanoseconds(led_terms_.back().HolderElapsedNs(led_terms_.front())));
+  return conditions::LeaderChangesOften(kManyTerms,
+                                        led_terms_.back().HolderElapsed(led_terms_.front()));
 }
 
 void TroubleLog::LogLeaderChanges() {

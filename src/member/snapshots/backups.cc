@@ -42,9 +42,8 @@ void Backups::Serve(const RequestRef& asked, const ReadBackup& read) {
                               .message = state_check_.Advice().value_or(Condition()).message});
   host_.Schedule();
   if (read.backup == 0) return Begin(asked);
-  const auto copy = std::find_if(copies_.begin(), copies_.end(), [&read](const Copy& each) {
-    return each.about.backup == read.backup;
-  });
+  const auto copy = std::ranges::find_if(
+      copies_, [&read](const Copy& each) { return each.about.backup == read.backup; });
   if (copy == copies_.end()) return responder_.Answer(asked, CopyIsGone());
   copy->asked_at = Now();
   if (!copy->complete()) {
@@ -72,7 +71,7 @@ void Backups::Serve(const RequestRef& asked, const ReadBackup& read) {
 
 void Backups::Begin(const RequestRef& asked) {
   if (copies_.size() == kCopiesMax) {
-    const auto idle = std::find_if(copies_.begin(), copies_.end(), [this](const Copy& each) {
+    const auto idle = std::ranges::find_if(copies_, [this](const Copy& each) {
       return Now().Reached(each.asked_at + kCopyKeptIfCrowded);
     });
     if (idle == copies_.end()) {
@@ -108,8 +107,7 @@ void Backups::Work(machine::Machine& machine) {
 // The call that finishes a copy begins no other one, so that Raft's snapshot comes next.
 void Backups::Encode(machine::Machine& machine) {
   if (encoder_ == nullptr) {
-    const auto copy = std::find_if(copies_.begin(), copies_.end(),
-                                   [](const Copy& each) { return !each.encoded; });
+    const auto copy = std::ranges::find_if(copies_, [](const Copy& each) { return !each.encoded; });
     if (copy == copies_.end()) return;
     encoder_ = machine.FreezeForBackup();
     if (encoder_ == nullptr) return;  // Raft's snapshot is under way

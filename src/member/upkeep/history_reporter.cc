@@ -21,15 +21,14 @@ constexpr absl::Duration kWallClockCheckEvery = absl::Seconds(10);
 constexpr std::uint64_t kLoggedRecordsPerSecond = 50;
 
 const raft::Server* FindByName(const std::vector<raft::Server>& servers, const std::string& name) {
-  const auto found =
-      std::find_if(servers.begin(), servers.end(),
-                   [&name](const raft::Server& server) { return server.id.name == name; });
+  const auto found = std::ranges::find_if(
+      servers, [&name](const raft::Server& server) { return server.id.name == name; });
   return found == servers.end() ? nullptr : &*found;
 }
 
 const raft::Server* FindById(const std::vector<raft::Server>& servers, const MemberId& id) {
-  const auto found = std::find_if(servers.begin(), servers.end(),
-                                  [&id](const raft::Server& server) { return server.id == id; });
+  const auto found =
+      std::ranges::find_if(servers, [&id](const raft::Server& server) { return server.id == id; });
   return found == servers.end() ? nullptr : &*found;
 }
 

@@ -74,9 +74,8 @@ class Reader : public std::enable_shared_from_this<Reader> {
   }
 
   void OnSearch(HolderList page) {  // NOLINT(performance-unnecessary-value-param): as Ask wants
-    const auto found = std::find_if(page.holders.begin(), page.holders.end(), [](const auto& each) {
-      return !GroupNames::GroupOf(each.lock).empty();
-    });
+    const auto found = std::ranges::find_if(
+        page.holders, [](const auto& each) { return !GroupNames::GroupOf(each.lock).empty(); });
     const bool has_group = found != page.holders.end();
     if (!has_group && !page.more) return Finish();
     if (!has_group) search_.after_lock = page.holders.back().lock;

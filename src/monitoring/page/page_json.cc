@@ -168,8 +168,8 @@ Json MemberCount(const GroupState& state, const GroupDescription& group) {
 
 Json UnownedCount(const GroupState& state, const GroupDescription& group) {
   if (!state.has_owners) return {};
-  return Of(std::count_if(group.owners.begin(), group.owners.end(),
-                          [](const PartitionOwner& owner) { return owner.session == 0; }));
+  return Of(std::ranges::count_if(group.owners,
+                                  [](const PartitionOwner& owner) { return owner.session == 0; }));
 }
 
 // Up to `limit` rows from the position `from` on, and the positions where the neighbouring pages
@@ -180,8 +180,8 @@ Json PageOf(std::size_t size, std::uint64_t from, std::uint32_t limit,
   for (std::size_t i = 0; i < size; ++i) {
     if (wanted(i)) positions.push_back(i);
   }
-  const auto first = static_cast<std::size_t>(
-      std::lower_bound(positions.begin(), positions.end(), from) - positions.begin());
+  const auto first =
+      static_cast<std::size_t>(std::ranges::lower_bound(positions, from) - positions.begin());
   const std::size_t end = std::min(positions.size(), first + limit);
   Json rows = Json::array();
   for (std::size_t i = first; i < end; ++i) rows.push_back(row(positions[i]));

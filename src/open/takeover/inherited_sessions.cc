@@ -49,7 +49,7 @@ InheritedSessions::InheritedSessions(const std::vector<SessionRecord>& records, 
       left_(records.begin(), records.end()) {}
 
 absl::Duration InheritedSessions::Age() const {
-  return absl::Nanoseconds(parts_.backend->loop().Now().HolderElapsedNs(began_));
+  return parts_.backend->loop().Now().HolderElapsed(began_);
 }
 
 void InheritedSessions::AskLeader() {

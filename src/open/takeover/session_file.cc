@@ -60,7 +60,7 @@ bool IsOfNetwork(const struct statfs& system) {
       0x7461636f,  // OCFS2
       0x65735546,  // FUSE, which includes virtiofs and GlusterFS
   };
-  return std::ranges::count(kTypes, static_cast<std::uint32_t>(system.f_type)) > 0;
+  return std::ranges::contains(kTypes, static_cast<std::uint32_t>(system.f_type));
 }
 
 }  // namespace

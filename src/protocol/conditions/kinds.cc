@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <iterator>
+#include <utility>
 
 #include "tenure/condition.h"
 
@@ -59,7 +60,7 @@ constexpr KindNames kKindNames[] = {
     {ConditionKind::kAddressTaken, "address_taken", "A deployment hangs"},
     {ConditionKind::kLinkMissing, "link_missing", "A deployment hangs"},
 };
-static_assert(std::size(kKindNames) == static_cast<std::size_t>(kLastConditionKind) + 1);
+static_assert(std::size(kKindNames) == std::to_underlying(kLastConditionKind) + 1);
 
 const KindNames& NamesOfKind(ConditionKind kind) {
   const auto* const found = std::ranges::find(kKindNames, kind, &KindNames::kind);

@@ -24,7 +24,7 @@ inline void Append(std::vector<Condition>& list, std::vector<Condition> more) {
 }
 
 inline bool Has(absl::Span<const Condition> list, ConditionKind kind) {
-  return std::ranges::count(list, kind, &Condition::kind) > 0;
+  return std::ranges::contains(list, kind, &Condition::kind);
 }
 
 inline bool IsSameCause(const Condition& a, const Condition& b) {

@@ -56,7 +56,7 @@ inline MemberReadiness ReadinessOf(const ClusterStatus& own,
   if (WhyNotReady(own).empty()) return MemberReadiness::kLacksLink;
   if (own.waits_for_start) return MemberReadiness::kAwaitsLaterMembers;
   const bool is_removed =
-      std::ranges::count(own.members, std::string("removed"), &MemberStatus::role) > 0;
+      std::ranges::contains(own.members, std::string("removed"), &MemberStatus::role);
   return is_removed || (own.leader.empty() && runs_without()) ? MemberReadiness::kOutside
                                                               : MemberReadiness::kNotReady;
 }

@@ -99,7 +99,7 @@ Digest DigestOf(What what, std::initializer_list<absl::string_view> parts) {
 
 bool ToDigest(absl::string_view bytes, Digest* digest) {
   if (bytes.size() != digest->size()) return false;
-  std::copy(bytes.begin(), bytes.end(), digest->begin());
+  std::ranges::copy(bytes, digest->begin());
   return true;
 }
 

@@ -82,8 +82,8 @@ absl::StatusOr<raft::Payload> PieceReader::Read(const LogImage::Piece& piece) {
 }
 
 std::deque<LogImage::Piece>::iterator PieceReader::FindFetched(std::uint64_t number) {
-  return std::find_if(fetched_.begin(), fetched_.end(),
-                      [number](const LogImage::Piece& piece) { return piece.number == number; });
+  return std::ranges::find_if(
+      fetched_, [number](const LogImage::Piece& piece) { return piece.number == number; });
 }
 
 }  // namespace tenure::sqlite

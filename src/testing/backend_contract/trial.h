@@ -43,9 +43,7 @@ class Trial {
   }
 
   Instant Now() const { return one_.backend()->loop().Now(); }
-  absl::Duration Since(Instant start) const {
-    return absl::Nanoseconds(Now().HolderElapsedNs(start));
-  }
+  absl::Duration Since(Instant start) const { return Now().HolderElapsed(start); }
   // Looks a hundred times a second, because a sink may run on any thread. Ends at the first fault.
   void Await(absl::FunctionRef<bool()> has_come, absl::string_view what) {
     Loop& loop = one_.backend()->loop();

@@ -83,7 +83,7 @@ std::vector<std::pair<std::string, std::string>> Fields(const Recovered& held) {
 std::string Difference(const Recovered& found, const Recovered& expected) {
   const auto is = Fields(found);
   const auto should = Fields(expected);
-  const auto [a, b] = std::mismatch(is.begin(), is.end(), should.begin(), should.end());
+  const auto [a, b] = std::ranges::mismatch(is, should);
   if (a == is.end() || b == should.end()) return "";
   return absl::StrCat(a->first, " is {", a->second, "}, not {", b->second, "}");
 }

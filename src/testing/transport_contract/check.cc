@@ -55,7 +55,7 @@ bool Check::AwaitEnd() {
       changed_.notify_all();
       return false;
     }
-    const absl::Duration left = absl::Nanoseconds(step_deadline_.LeaderElapsedNs(now));
+    const absl::Duration left = step_deadline_.LeaderElapsed(now);
     changed_.wait_for(lock, left);
   }
   return true;

@@ -42,13 +42,13 @@ class KnownIssuers {
   // gRPC may list the client's own certificate twice.
   bool HasNew(const Chain& presented) const {
     const std::lock_guard<std::mutex> lock(mutex_);
-    return std::any_of(presented.begin(), presented.end(), [&](const auto& each) {
+    return std::ranges::any_of(presented, [&](const auto& each) {
       return X509_cmp(each.get(), presented.front().get()) != 0 && !Has(each.get());
     });
   }
   bool Has(const X509* issuer) const {
-    return std::any_of(issuers_.begin(), issuers_.end(),
-                       [issuer](const auto& each) { return X509_cmp(each.get(), issuer) == 0; });
+    return std::ranges::any_of(
+        issuers_, [issuer](const auto& each) { return X509_cmp(each.get(), issuer) == 0; });
   }
 
   mutable std::mutex mutex_;

@@ -131,7 +131,7 @@ void Http2Connection::Dispatch() {
 
 bool Http2Connection::AllCallsPaused() const {
   const auto& calls = session_.calls();
-  return !calls.empty() && std::all_of(calls.begin(), calls.end(), [](const auto& call) {
+  return !calls.empty() && std::ranges::all_of(calls, [](const auto& call) {
     return call->listener != nullptr && call->listener->IsPaused();
   });
 }
@@ -150,8 +150,7 @@ void Http2Connection::Flush() {
   if (unsent_.empty()) ReleaseIfLarge(unsent_);
   if (const absl::Status status = session_.status(); !status.ok()) return Close(status);
   const auto& calls = session_.calls();
-  if (std::any_of(calls.begin(), calls.end(), [](const auto& call) { return call->closed; }))
-    DispatchSoon();
+  if (std::ranges::any_of(calls, [](const auto& call) { return call->closed; })) DispatchSoon();
   UpdateEvents();
 }
 

@@ -163,8 +163,7 @@ void Acceptor::Run() {
 // The timeout for poll().
 int Acceptor::UntilScanMs() const {
   if (connections_.empty()) return -1;
-  const absl::Duration left =
-      absl::Nanoseconds(schedule_.due().LeaderElapsedNs(ReadMonotonicClocks()));
+  const absl::Duration left = schedule_.due().LeaderElapsed(ReadMonotonicClocks());
   if (left <= absl::ZeroDuration()) return 0;
   return static_cast<int>(absl::ToInt64Milliseconds(left)) + 1;
 }
@@ -417,8 +416,7 @@ bool Acceptor::Inspect(Connection& connection, Instant now) {
   } else if (has_hello) {
     connection.scan_after_ = absl::InfiniteDuration();
   } else {
-    connection.scan_after_ =
-        timeout - absl::Nanoseconds(now.LeaderElapsedNs(connection.no_hello_since_));
+    connection.scan_after_ = timeout - now.LeaderElapsed(connection.no_hello_since_);
   }
 
   // Divides, because the limit may be the largest number.
@@ -444,9 +442,9 @@ void Acceptor::CountBytes(Connection& connection, std::uint64_t received) {
 }
 
 void Acceptor::EndLargest() {
-  const auto largest = std::max_element(
-      connections_.begin(), connections_.end(),
-      [](const auto& a, const auto& b) { return a.second->unfinished_ < b.second->unfinished_; });
+  const auto largest = std::ranges::max_element(connections_, [](const auto& a, const auto& b) {
+    return a.second->unfinished_ < b.second->unfinished_;
+  });
   End(largest->second);
 }
 
@@ -461,9 +459,9 @@ bool Acceptor::EvictStranger(Room room) {
   const auto undetected = [&](const auto& connection) {
     return awaits_hello(connection) && connection->undetected_;
   };
-  auto chosen = std::find_if(strangers_.begin(), strangers_.end(), undetected);
+  auto chosen = std::ranges::find_if(strangers_, undetected);
   if (chosen == strangers_.end()) {
-    chosen = std::find_if(strangers_.begin(), strangers_.end(), awaits_hello);
+    chosen = std::ranges::find_if(strangers_, awaits_hello);
   }
   if (chosen == strangers_.end()) return false;
   const std::shared_ptr<Connection> ended = std::move(*chosen);

@@ -78,9 +78,8 @@ std::size_t HandshakeQueue::CountUnread() {
     const bool open = info.tcpi_state == kTcpEstablished || info.tcpi_state == kTcpCloseWait;
     return !open || info.tcpi_bytes_acked + QueuedBytes(socket, SIOCOUTQ) >= kSignedAnswerBytesMin;
   });
-  return static_cast<std::size_t>(std::count_if(unsigned_.begin(), unsigned_.end(), [](int socket) {
-    return QueuedBytes(socket, SIOCINQ) > 0;
-  }));
+  return static_cast<std::size_t>(std::ranges::count_if(
+      unsigned_, [](int socket) { return QueuedBytes(socket, SIOCINQ) > 0; }));
 }
 
 }  // namespace tenure::net

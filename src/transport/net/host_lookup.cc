@@ -44,7 +44,7 @@ absl::StatusOr<NameService::Host> FindInAllSources(const std::string& address) {
   if (all->ai_canonname != nullptr) host.canonical_name = all->ai_canonname;
   for (const addrinfo* info = all; info != nullptr; info = info->ai_next) {
     std::string number = NumericAddress(*info);
-    if (!number.empty() && std::ranges::count(host.addresses, number) == 0)
+    if (!number.empty() && !std::ranges::contains(host.addresses, number))
       host.addresses.push_back(std::move(number));
   }
   freeaddrinfo(all);
@@ -85,7 +85,7 @@ bool IsIpv6(const std::string& address) { return HostPort(address).bracketed; }
 NameService::Host Unanswered(NameService::Host before, const NameService::Host& now) {
   if (!absl::EqualsIgnoreCase(before.canonical_name, now.canonical_name)) return before;
   std::erase_if(before.addresses, [&now](const std::string& address) {
-    return std::ranges::count(now.addresses, IsIpv6(address), IsIpv6) > 0;
+    return std::ranges::contains(now.addresses, IsIpv6(address), IsIpv6);
   });
   return before;
 }
@@ -117,7 +117,7 @@ Addresses HostLookup::Run(const std::string& address) {
   // The new addresses may be those of a namesake. But the old zone may also have failed for good.
   std::vector<std::string> both = lost.addresses;
   for (const std::string& each : now.addresses) {
-    if (std::ranges::count(both, each) == 0) both.push_back(each);
+    if (!std::ranges::contains(both, each)) both.push_back(each);
   }
   if (absl::EqualsIgnoreCase(lost.canonical_name, now.canonical_name)) known_.addresses = both;
   return both;

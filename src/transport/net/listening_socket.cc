@@ -87,7 +87,7 @@ absl::StatusOr<ListeningSocket> ListeningSocket::Open(const std::string& address
   std::vector<const addrinfo*> choices;
   for (const addrinfo* info = found; info != nullptr; info = info->ai_next) choices.push_back(info);
   // One socket of IPv6 serves both families. IPv4 alone is for a machine without IPv6.
-  std::stable_partition(choices.begin(), choices.end(), [&host](const addrinfo* info) {
+  std::ranges::stable_partition(choices, [&host](const addrinfo* info) {
     return host.empty() && info->ai_family == AF_INET6;
   });
   for (const addrinfo* info : choices) {

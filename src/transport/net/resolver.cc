@@ -70,7 +70,7 @@ std::string ListenAddress(const std::string& address, const std::string& host_na
   if (!IsName(address) || host == "localhost") return address;
   const Addresses found = lookup(address);
   if (!found.ok() || !IsLoopback(found->front())) return address;
-  const auto outer = std::find_if_not(found->begin(), found->end(), IsLoopback);
+  const auto outer = std::ranges::find_if_not(*found, IsLoopback);
   if (outer != found->end()) return *outer;
   const bool own = !host_name.empty() && FirstLabel(host) == FirstLabel(host_name);
   const bool debian = absl::StartsWith(found->front(), "127.0.1.1:");
@@ -127,7 +127,7 @@ void Resolver::Skip(const std::string& address, const std::string& target) {
   const auto at = names_.find(address);
   if (at == names_.end()) return;
   Name& name = at->second;
-  const auto failed = std::find(name.known.begin(), name.known.end(), target);
+  const auto failed = std::ranges::find(name.known, target);
   if (failed == name.known.end()) return;
   std::rotate(failed, failed + 1, name.known.end());
   // When all addresses were tried, they may have changed. A failing name server keeps its pause.

@@ -26,7 +26,7 @@ class ScanSchedule {
   Instant due() const { return due_; }
 
   void NoteScan(Instant now, const Scan& scan) {
-    const absl::Duration elapsed = absl::Nanoseconds(now.LeaderElapsedNs(scanned_at_));
+    const absl::Duration elapsed = now.LeaderElapsed(scanned_at_);
     scanned_at_ = now;
     if (busy_) {
       busy_ = scan.active || !now.Reached(busy_until_);

@@ -81,7 +81,7 @@ void ClientStream::WatchName() {
 }
 
 void ClientStream::FollowName(const std::vector<std::string>& found) {
-  if (closing_ || std::ranges::count(found, targets_[target_]) > 0) return;
+  if (closing_ || std::ranges::contains(found, targets_[target_])) return;
   if (opened_) {
     return Fail(
         absl::UnavailableError(absl::StrCat(settings_.address, ": has moved to another address")));

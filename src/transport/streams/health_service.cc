@@ -19,7 +19,7 @@ void AnswerCheck(ServerStream* stream, bool serving) {
 
 // A member reports itself as unreachable once it has failed.
 bool HasFailed(const ClusterStatus& status) {
-  return std::any_of(status.members.begin(), status.members.end(), [&](const MemberStatus& member) {
+  return std::ranges::any_of(status.members, [&](const MemberStatus& member) {
     return member.id == status.answered_by && !member.reachable;
   });
 }

@@ -28,8 +28,8 @@ class SlowClients {
   // client's stream until NextTurn() returns the client.
   bool MustWait(ConnectionId client, const std::vector<ClientReply>& answers) {
     if (answers.empty()) return false;
-    if (std::any_of(answers.begin(), answers.end(),
-                    [](const ClientReply& answer) { return answer.refusal == Refusal::kNone; })) {
+    if (std::ranges::any_of(
+            answers, [](const ClientReply& answer) { return answer.refusal == Refusal::kNone; })) {
       Forget(client);
       return false;
     }

@@ -64,7 +64,7 @@ TlsRefusal TlsDial::Refusal(absl::string_view error) const {
   // Normalizes the text, because BoringSSL writes "WRONG_VERSION_NUMBER" where OpenSSL writes
   // "wrong version number".
   std::string words = absl::AsciiStrToLower(error);
-  std::replace(words.begin(), words.end(), '_', ' ');
+  std::ranges::replace(words, '_', ' ');
   if (absl::StrContains(words, "wrong version number")) {
     // Plain text is allowed while a cluster moves to TLS, so this server may offer TLS soon.
     const absl::StatusCode code = tls_->files_.RejectsPlainText()

@@ -242,7 +242,7 @@ absl::Status CheckedFiles::LoadOwn(const MutexLock& refreshing, TlsContent* next
 absl::StatusOr<KeyPair> CheckedFiles::Pair(Chain chain, const std::string& key_bytes) const {
   absl::StatusOr<std::shared_ptr<EVP_PKEY>> key = KeyIn(key_bytes);
   if (!key.ok()) return InFile("tls_key", files_.key, key.status());
-  const auto own = std::find_if(chain.begin(), chain.end(), [&](const auto& certificate) {
+  const auto own = std::ranges::find_if(chain, [&](const auto& certificate) {
     return X509_check_private_key(certificate.get(), key->get()) == 1;
   });
   ERR_clear_error();

@@ -82,7 +82,7 @@ Trust::Authorities Trust::SplitAnchors(const Chain& all) {
     const auto issued_it = [&each](const auto& issuer) {
       return X509_check_issued(issuer.get(), each.get()) == X509_V_OK;
     };
-    if (issued_it(each) || std::none_of(all.begin(), all.end(), issued_it)) {
+    if (issued_it(each) || std::ranges::none_of(all, issued_it)) {
       X509_STORE_add_cert(sorted.anchors.get(), each.get());
     } else {
       sorted.intermediates.push_back(each);
@@ -148,8 +148,7 @@ absl::Status Trust::CheckAuthority(const Chain& verified) const {
   if (verified.empty()) return absl::OkStatus();
   const auto same = [](const auto& a, const auto& b) { return X509_cmp(a.get(), b.get()) == 0; };
   for (const Chain* const all : {&authorities_.all, &member_authorities_.all}) {
-    if (std::find_first_of(verified.begin(), verified.end(), all->begin(), all->end(), same) !=
-        verified.end()) {
+    if (std::ranges::find_first_of(verified, *all, same) != verified.end()) {
       return absl::OkStatus();
     }
   }
@@ -162,7 +161,7 @@ absl::Status Trust::CheckAuthority(const Chain& verified) const {
 // because the list comes from the operator, like the authorities.
 bool Trust::IsRevoked(X509* certificate) const {
   const ASN1_OCTET_STRING* const issuer_key = X509_get0_authority_key_id(certificate);
-  return std::any_of(revocations_.begin(), revocations_.end(), [&](const RevocationList& each) {
+  return std::ranges::any_of(revocations_, [&](const RevocationList& each) {
     // Skips a list that another key has signed. The issuer's name is not enough, because an
     // authority and its successor often have the same name.
     if (issuer_key != nullptr && each.signer != nullptr && each.signer->keyid != nullptr &&

@@ -54,7 +54,7 @@ class RunnerTest : public RunnerFixture {
                               [=] {
                                 if (renewed) return lease;
                                 const Instant now = ReadMonotonicClocks();
-                                return absl::Nanoseconds(-now.HolderElapsedNs(deadline));
+                                return -now.HolderElapsed(deadline);
                               },
                           .until_idle = until_idle});
   }

@@ -42,9 +42,8 @@ class Feeds::Feed {
       Restart(after, /*has_gap=*/false);
     }
     if (after < since_) return std::nullopt;
-    const auto first =
-        std::partition_point(changes_.begin(), changes_.end(),
-                             [after](const Change& change) { return change.revision <= after; });
+    const auto first = std::ranges::partition_point(
+        changes_, [after](const Change& change) { return change.revision <= after; });
     if (first == changes_.end()) return Reply{.revision = after, .result = Observing{}};
     return Reply{.revision = changes_.back().revision,
                  .result = Observed{.changes = {first, changes_.end()}}};
@@ -77,7 +76,7 @@ class Feeds::Feed {
   void OnEvents(std::vector<Event>& events) {
     if (pending_.size() + events.size() > kEventsPendingMax)
       return SkipTo(events.back().kv.mod_revision);
-    std::move(events.begin(), events.end(), std::back_inserter(pending_));
+    std::ranges::move(events, std::back_inserter(pending_));
     if (tasks_.empty()) tasks_.Spawn(FindChanges());
   }
 
@@ -113,8 +112,7 @@ class Feeds::Feed {
       RetryState retry;
       absl::StatusOr<TxnResponse> response = co_await context_.client.Run(txn, retry);
       if (!response.ok()) co_return response.status();
-      std::move(response->responses.begin(), response->responses.end(),
-                std::back_inserter(results));
+      std::ranges::move(response->responses, std::back_inserter(results));
     }
     co_return results;
   }

@@ -160,7 +160,7 @@ void FurtherLeases::OnLeaseKeys(const std::vector<LeaseId>& expected,
 }
 
 void FurtherLeases::OnGone(const std::string& lease_key) {
-  const bool in_use = std::any_of(leases_.begin(), leases_.end(), [&](const auto& entry) {
+  const bool in_use = std::ranges::any_of(leases_, [&](const auto& entry) {
     return session_.context.keys.LeaseKey(session_.caller.instance, entry.second) == lease_key;
   });
   if (in_use)

@@ -140,8 +140,7 @@ Task<absl::Status> LeaseKeeper::MoveKeys(LeaseId lease, const std::vector<KeyVal
     all.push_back({further_.ShardOfReceipt(sequence), {receipt.key}});
   }
   // etcd checks a Txn's Puts against the keys that their leases had before it.
-  std::stable_sort(all.begin(), all.end(),
-                   [](const auto& a, const auto& b) { return a.shard < b.shard; });
+  std::ranges::stable_sort(all, [](const auto& a, const auto& b) { return a.shard < b.shard; });
   std::vector<Shard> shards;
   for (const Holdings::KeyGroup& group : all) {
     if (shards.empty() || shards.back() != group.shard) shards.push_back(group.shard);

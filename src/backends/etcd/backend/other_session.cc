@@ -24,7 +24,7 @@ Task<absl::StatusOr<Reply>> RunForOtherSession(Context& context, Call& call) {
   if (!meta.ok()) co_return meta.status();
   const Scales scales{meta->base};
   const std::vector<KeyValue>& all = response->responses[1].range.kvs;
-  const auto session = std::find_if(all.begin(), all.end(), [&](const KeyValue& kv) {
+  const auto session = std::ranges::find_if(all, [&](const KeyValue& kv) {
     return scales.RevisionOf(kv.create_revision) == command.session &&
            context.keys.IsSession(kv.key);
   });

@@ -229,9 +229,7 @@ Task<absl::Status> Reader::List(const ListSessions& list) {
   std::erase_if(sessions, [&](const KeyValue& kv) {
     return !context_.keys.IsSession(kv.key) || scales_.RevisionOf(kv.create_revision) <= list.after;
   });
-  std::sort(sessions.begin(), sessions.end(), [](const KeyValue& a, const KeyValue& b) {
-    return a.create_revision < b.create_revision;
-  });
+  std::ranges::sort(sessions, {}, &KeyValue::create_revision);
   SessionList& page = reply_.result.emplace<SessionList>();
   page.more = sessions.size() > PageSize(list.limit);
   if (page.more) sessions.resize(PageSize(list.limit));

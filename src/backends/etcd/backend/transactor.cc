@@ -27,8 +27,8 @@ std::optional<Reply> ReceiptOf(const KeyValue* kv, const SharedSession& session)
 }
 
 bool OnlyDeletes(const Txn& txn) {
-  return std::all_of(txn.success.begin(), txn.success.end(),
-                     [](const Op& op) { return std::holds_alternative<Delete>(op.request); });
+  return std::ranges::all_of(
+      txn.success, [](const Op& op) { return std::holds_alternative<Delete>(op.request); });
 }
 
 bool IsOperation(const Name& name) { return name.kind == ObjectKind::kOperation; }
@@ -36,7 +36,7 @@ bool IsOperation(const Name& name) { return name.kind == ObjectKind::kOperation;
 }  // namespace
 
 Task<absl::StatusOr<Reply>> Transactor::Run(const Job& job, RetryState& retry) {
-  if (std::any_of(job.names.begin(), job.names.end(), IsOperation)) {
+  if (std::ranges::any_of(job.names, IsOperation)) {
     const absl::Status read = co_await clock_.Read(absl::InfiniteDuration(), retry);
     if (!read.ok()) co_return read;
   }

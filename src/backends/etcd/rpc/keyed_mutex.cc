@@ -35,7 +35,7 @@ std::unique_ptr<KeyedMutex::Turn> KeyedMutex::Enter(const std::vector<std::strin
     const auto queue = queues_.try_emplace(name).first;
     std::list<Turn*>& turns = queue->second;
     const auto passed = [](const Turn* other) { return !other->urgent_ && other->blocked_ > 0; };
-    const auto place = urgent ? std::find_if(turns.begin(), turns.end(), passed) : turns.end();
+    const auto place = urgent ? std::ranges::find_if(turns, passed) : turns.end();
     if (place != turns.begin()) {
       ++turn->blocked_;
     } else if (place != turns.end()) {

@@ -16,7 +16,7 @@ constexpr absl::Duration kLookupInterval = absl::Seconds(30);
 void RotateBy(std::uint64_t steps, std::vector<std::string>& queue) {
   if (queue.empty()) return;
   const auto first = queue.begin() + static_cast<std::ptrdiff_t>(steps % queue.size());
-  std::rotate(queue.begin(), first, queue.end());
+  std::ranges::rotate(queue, first);
 }
 
 void PutLast(const std::string& entry, std::vector<std::string>& queue) {
@@ -42,7 +42,7 @@ void MergeAddresses(const std::vector<std::string>& found, std::uint64_t seed,
   RotateBy(seed, added);
   AlternateFamilies(added);
   std::erase_if(queue,
-                [&](const std::string& known) { return std::ranges::count(found, known) == 0; });
+                [&](const std::string& known) { return !std::ranges::contains(found, known); });
   queue.insert(queue.begin(), added.begin(), added.end());
 }
 

@@ -53,7 +53,7 @@ class Tries {
       added.end = status.ok() && !added.response
                       ? absl::UnavailableError("the call ended without an answer")
                       : status;
-      added.took = absl::Nanoseconds(loop_.Now().HolderElapsedNs(added.sent));
+      added.took = loop_.Now().HolderElapsed(added.sent);
       added.link->answered |= added.end->ok();
       ended_.Set();
     };
@@ -65,7 +65,7 @@ class Tries {
   Try* SuccessAt(const std::vector<std::string>& endpoints) {
     for (Try& each : tries_) {
       if (each.end && each.end->ok() &&
-          std::ranges::count(endpoints, each.link->target.endpoint) > 0)
+          std::ranges::contains(endpoints, each.link->target.endpoint))
         return &each;
     }
     return nullptr;

@@ -13,9 +13,7 @@ namespace tenure::etcd {
 namespace {
 
 const Claim* FindSame(const std::vector<const Claim*>& holders, const Claim& hold) {
-  const auto same =
-      std::lower_bound(holders.begin(), holders.end(), &hold,
-                       [](const Claim* a, const Claim* b) { return a->created < b->created; });
+  const auto same = std::ranges::lower_bound(holders, hold.created, {}, &Claim::created);
   return same != holders.end() && (*same)->created == hold.created ? *same : nullptr;
 }
 
@@ -26,8 +24,7 @@ void ExplainEnd(const KeySpace& keys, const Claim& hold, const Queue& after,
   change.kind = after.waiters().empty() ? ChangeKind::kReleased : ChangeKind::kHandedOver;
   if (hold.session == 0) return;  // another etcd client
   const auto find = [&sessions](const std::string& key) {
-    return std::find_if(sessions.begin(), sessions.end(),
-                        [&key](const KeyValue& kv) { return kv.key == key; });
+    return std::ranges::find_if(sessions, [&key](const KeyValue& kv) { return kv.key == key; });
   };
   if (find(keys.Session(hold.id.instance)) == sessions.end()) change.kind = ChangeKind::kLost;
   const auto told = find(keys.NoticeOf(hold.id, hold.part));

@@ -19,7 +19,7 @@ constexpr std::int64_t kDelayMaxNs = 3'600'000'000'000;
 
 absl::Status FirstError(std::initializer_list<absl::Status> checks) {
   const auto* const error =
-      std::find_if(checks.begin(), checks.end(), [](const absl::Status& s) { return !s.ok(); });
+      std::ranges::find_if(checks, [](const absl::Status& s) { return !s.ok(); });
   return error == checks.end() ? absl::OkStatus() : *error;
 }
 

@@ -35,8 +35,7 @@ std::vector<const Claim*> FirstWaiters(const Queue& queue) {
   for (const auto& [created, foreigner] : queue.foreigners()) {
     if (holders.empty() || holders[0] != &foreigner) first.push_back(&foreigner);
   }
-  std::sort(first.begin(), first.end(),
-            [](const Claim* a, const Claim* b) { return a->created < b->created; });
+  std::ranges::sort(first, {}, &Claim::created);
   first.resize(std::min(first.size(), kWaitersShown));
   for (const auto& [rank, waiter] : queue.waiters()) {
     if (first.size() == kWaitersShown) break;

@@ -99,9 +99,8 @@ const Claim* Queue::ForeignHolder() const {
   if (!holders_.empty() || foreigners_.empty()) return nullptr;
   const Claim& oldest = foreigners_.begin()->second;
   // A chosen request's ticket is as old as its key.
-  const bool waits = std::any_of(chosen_.begin(), chosen_.end(), [&](const auto& entry) {
-    return entry.second.created < oldest.created;
-  });
+  const bool waits = std::ranges::any_of(
+      chosen_, [&](const auto& entry) { return entry.second.created < oldest.created; });
   return waits ? nullptr : &oldest;
 }
 
@@ -109,8 +108,7 @@ std::vector<const Claim*> Queue::AllHolders() const {
   if (const Claim* const foreigner = ForeignHolder()) return {foreigner};
   std::vector<const Claim*> all;
   for (const auto& [id, holder] : holders_) all.push_back(&holder);
-  std::sort(all.begin(), all.end(),
-            [](const Claim* a, const Claim* b) { return a->created < b->created; });
+  std::ranges::sort(all, {}, &Claim::created);
   return all;
 }
 

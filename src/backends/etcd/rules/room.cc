@@ -39,8 +39,7 @@ std::vector<SeatRange> FreeSeats(const Queue& queue, std::uint64_t permits) {
   std::vector<SeatRange> taken;
   for (const auto& [id, holder] : queue.holders())
     taken.insert(taken.end(), holder.seats.begin(), holder.seats.end());
-  std::sort(taken.begin(), taken.end(),
-            [](const SeatRange& a, const SeatRange& b) { return a.first < b.first; });
+  std::ranges::sort(taken, {}, &SeatRange::first);
   std::vector<SeatRange> free;
   std::uint64_t next = 0;
   for (const SeatRange& seats : taken) {

@@ -84,9 +84,8 @@ std::optional<Decision> Prepare(const Request& request, const Facts& facts) {
   // known holders and chosen requests. Seats depend on each holder, and a fence on any.
   const bool seats =
       request.claims[0].mode == LockMode::kPermits && !facts.queues[0]->holders().empty();
-  const bool beside_chosen =
-      std::any_of(facts.queues.begin(), facts.queues.end(),
-                  [](const Queue* queue) { return !queue->chosen().empty(); });
+  const bool beside_chosen = std::ranges::any_of(
+      facts.queues, [](const Queue* queue) { return !queue->chosen().empty(); });
   if ((seats || beside_chosen) && !facts.fresh) return Decision();
   return std::nullopt;
 }
@@ -175,8 +174,8 @@ Txn Leaving(const ClaimId& id, const Facts& facts) {
 }
 
 bool HasKeysInForeignRange(const Facts& facts) {
-  return std::any_of(facts.queues.begin(), facts.queues.end(),
-                     [](const Queue* queue) { return queue->foreign_created() != 0; });
+  return std::ranges::any_of(facts.queues,
+                             [](const Queue* queue) { return queue->foreign_created() != 0; });
 }
 
 // Adds to `txn`: put the request into etcd's own queue, if nobody else was chosen or granted.
@@ -336,7 +335,7 @@ Decision Advance(const Request& request, bool expired, const std::vector<Notice>
     const Claim* const waiter = queue.FindWaiter(request.id);
     const std::vector<const Claim*> first = AdmittedWaiters(queue);
     waits += waiter != nullptr;
-    admitted += std::count(first.begin(), first.end(), waiter);
+    admitted += std::ranges::count(first, waiter);
     chosen += queue.FindChosen(request.id) != nullptr;
   }
   const std::size_t all = request.claims.size();

@@ -69,8 +69,7 @@ inline Op If(Compare condition, Op op) {
 
 inline bool Writes(const Txn& txn) {
   const auto writes = [](const Op& op) { return !std::holds_alternative<Range>(op.request); };
-  return std::any_of(txn.success.begin(), txn.success.end(), writes) ||
-         std::any_of(txn.failure.begin(), txn.failure.end(), writes);
+  return std::ranges::any_of(txn.success, writes) || std::ranges::any_of(txn.failure, writes);
 }
 
 // The first key that operation number `index` has read, or null.
