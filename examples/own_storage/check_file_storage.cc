@@ -31,11 +31,12 @@ absl::Status CheckGrowth(const std::string& directory) {
   for (tenure::Index index = 1; index <= 48 && status.ok(); ++index) {
     std::promise<absl::Status> promise;
     std::future<absl::Status> written = promise.get_future();
-    storage.Write(
-        {.entries = {{.index = index, .term = 1, .payload = payload}}, .trim_through = index - 1},
-        [promise = std::move(promise)](absl::Status result) mutable {
-          promise.set_value(std::move(result));
-        });
+    tenure::raft::WriteBatch batch;
+    batch.entries = {{.index = index, .term = 1, .payload = payload, .configuration = nullptr}};
+    batch.trim_through = index - 1;
+    storage.Write(std::move(batch), [promise = std::move(promise)](absl::Status result) mutable {
+      promise.set_value(std::move(result));
+    });
     status = written.get();
     if (std::filesystem::file_size(directory + "/records") > 2 << 20) {
       return absl::InternalError("the file is not compacted");

@@ -354,7 +354,7 @@ TEST_F(ClusterLinkTest, MemberWithoutLeaderGivesItsReasonAndStatusAndLaterServes
 TEST_F(ClusterLinkTest, SuggestedLeaderIsUsedOnlyIfItLeadsTheClientsCluster) {
   Acquire(&outcome_);
   FakeLink* const hung = GreetAs("a:1", "a", "a");
-  for (const ClusterView& wrong : {ViewOf("b", "a"), ViewOf("b", "b", kOtherCluster)}) {
+  for (const ClusterView& wrong : {ViewOf("b", "a"), ViewOf("b", "b", kForeignCluster)}) {
     backend_->SuggestLeader("b:1");
     Greet(AwaitLink("b:1"), wrong);
     ASSERT_EQ(OnlyLink(), hung);
@@ -367,15 +367,15 @@ TEST_F(ClusterLinkTest, SuggestedLeaderIsUsedOnlyIfItLeadsTheClientsCluster) {
 TEST_F(ClusterLinkTest, OpenConnectionToTheEarlierClusterEndsWhenTheClientTakesANewStart) {
   Acquire(&outcome_);
   AnswerPing(GreetAs("a:1", "a", ""), Refusal::kNotLeader);
-  Greet(AwaitLink("b:1"), ViewOf("b", "", kOtherCluster));
-  Greet(AwaitLink("c:1"), ViewOf("c", "", kOtherCluster));
+  Greet(AwaitLink("b:1"), ViewOf("b", "", kForeignCluster));
+  Greet(AwaitLink("c:1"), ViewOf("c", "", kForeignCluster));
   EXPECT_EQ(links_.front()->address, "c:1");
 }
 
 TEST_F(ClusterLinkTest, MemberOfForeignClusterGetsNoRequest) {
   Acquire(&outcome_);
   Close(GreetAs("a:1", "a", "a"), absl::UnavailableError("gone"));
-  Greet(AwaitLink("b:1"), ViewOf("b", "b", kOtherCluster));
+  Greet(AwaitLink("b:1"), ViewOf("b", "b", kForeignCluster));
   EXPECT_EQ(LinkTo("b:1"), nullptr);
   ExpectServedOn(GreetAs("c:1", "c", "c"));
 }

@@ -37,9 +37,9 @@ class KnownClusterTest : public ::testing::Test {
 
 TEST_F(KnownClusterTest, ClientThatHasSeenNoLeaderGoesToASuccessorButNotToAStranger) {
   KnownCluster cluster({"a:1", "b:1", "c:1", "x:1"}, {});
-  ClusterView stranger = ViewOf("x", "x", kOtherCluster);
+  ClusterView stranger = ViewOf("x", "x", kForeignCluster);
   stranger.members = {{{"x", 1}, "x:1"}};
-  const ClusterView successor = ViewOf("b", "b", kOtherCluster);
+  const ClusterView successor = ViewOf("b", "b", kForeignCluster);
   ASSERT_OK(cluster.Admit("a:1", ViewOf("a", ""), now_));
   EXPECT_FALSE(cluster.Admit("x:1", stranger, now_).ok());
   EXPECT_FALSE(cluster.Admit("b:1", successor, now_).ok()) << "it may be an election";
@@ -50,7 +50,7 @@ TEST_F(KnownClusterTest, ClientThatHasSeenNoLeaderGoesToASuccessorButNotToAStran
 
 TEST_F(KnownClusterTest, StoredClusterYieldsOnlyToALeadersClusterAtMostEndpoints) {
   const auto of_stranger = [](const std::string& name, const std::string& leader) {
-    ClusterView view = ViewOf(name, leader, kOtherCluster);
+    ClusterView view = ViewOf(name, leader, kForeignCluster);
     view.members = {{{"x", 1}, "a:1"}, {{"y", 1}, "b:1"}, {{"z", 1}, "z:1"}};
     return view;
   };
@@ -69,7 +69,7 @@ TEST_F(KnownClusterTest, RestoredClusterThatWaitsIsNoStoredChoice) {
   ClusterView restored = ViewOf("c", "");
   restored.restored_and_waiting = true;
   cluster_.BeginWith(restored);
-  EXPECT_TRUE(Admits("a:1", ViewOf("a", "a", kOtherCluster)));
+  EXPECT_TRUE(Admits("a:1", ViewOf("a", "a", kForeignCluster)));
 }
 
 TEST_F(KnownClusterTest, ForeignClusterAtOneAddressIsRefusedWhileOthersAreDown) {
@@ -77,9 +77,9 @@ TEST_F(KnownClusterTest, ForeignClusterAtOneAddressIsRefusedWhileOthersAreDown) 
   Fail("a:1");
   Fail("c:1");
   for (int hour = 0; hour < 3; ++hour) {
-    const absl::Status status = cluster_.Admit("b:1", ViewOf("b", "b", kOtherCluster), now_);
+    const absl::Status status = cluster_.Admit("b:1", ViewOf("b", "b", kForeignCluster), now_);
     EXPECT_EQ(status.code(), absl::StatusCode::kUnavailable);
-    EXPECT_THAT(std::string(status.message()), ::testing::HasSubstr(kOtherCluster.ToString()));
+    EXPECT_THAT(std::string(status.message()), ::testing::HasSubstr(kForeignCluster.ToString()));
     now_ = now_ + absl::Hours(1);
   }
   EXPECT_TRUE(Admits("c:1", ViewOf("c", "c")));
@@ -87,11 +87,11 @@ TEST_F(KnownClusterTest, ForeignClusterAtOneAddressIsRefusedWhileOthersAreDown) 
 
 TEST_F(KnownClusterTest, ClusterWithNewIdIsAcceptedOnceItAnswersAtMostAddressesAndAllWereTried) {
   ASSERT_TRUE(Admits("a:1", ViewOf("a", "a")));
-  EXPECT_FALSE(Admits("a:1", ViewOf("a", "a", kOtherCluster)));
-  EXPECT_FALSE(Admits("b:1", ViewOf("b", "a", kOtherCluster)))
+  EXPECT_FALSE(Admits("a:1", ViewOf("a", "a", kForeignCluster)));
+  EXPECT_FALSE(Admits("b:1", ViewOf("b", "a", kForeignCluster)))
       << "c may still be in the old cluster";
   Fail("c:1");
-  EXPECT_TRUE(Admits("a:1", ViewOf("a", "a", kOtherCluster)));
+  EXPECT_TRUE(Admits("a:1", ViewOf("a", "a", kForeignCluster)));
   EXPECT_FALSE(Admits("c:1", ViewOf("c", "c"))) << "the earlier cluster is the foreign one now";
 }
 
@@ -101,7 +101,7 @@ TEST_F(KnownClusterTest,
        ClusterWithNewIdAtOtherEndpointsIsAcceptedOnceMajorityAnswersForFiveSeconds) {
   KnownCluster cluster({"a:1", "b:1", "c:1", "a:2", "b:2"}, {});
   const auto admits = [&](const std::string& name) {
-    return cluster.Admit(name + ":2", ViewOf(name, "a", kOtherCluster), now_).ok();
+    return cluster.Admit(name + ":2", ViewOf(name, "a", kForeignCluster), now_).ok();
   };
   ASSERT_OK(cluster.Admit("a:1", ViewOf("a", "a"), now_));
   for (const char* address : {"a:1", "b:1", "c:1"}) {
@@ -119,7 +119,7 @@ TEST_F(KnownClusterTest,
 TEST_F(KnownClusterTest, ClusterWithNewIdIsAcceptedIfMostMembersAnswerAtHalfOfTheEndpoints) {
   KnownCluster cluster({"a:1", "b:1", "a:2", "b:2"}, {});
   const auto admits = [&](const std::string& name) {
-    return cluster.Admit(name + ":2", ViewOf(name, "a", kOtherCluster), now_).ok();
+    return cluster.Admit(name + ":2", ViewOf(name, "a", kForeignCluster), now_).ok();
   };
   ASSERT_OK(cluster.Admit("a:2", ViewOf("a", "a"), now_));
   for (const char* address : {"a:1", "b:1", "c:1"}) {
@@ -133,21 +133,21 @@ TEST_F(KnownClusterTest, ClusterWithNewIdIsAcceptedIfMostMembersAnswerAtHalfOfTh
 
 TEST_F(KnownClusterTest, ClusterWithNewIdStaysRefusedIfOldClusterStillNamesALeader) {
   ASSERT_TRUE(Admits("a:1", ViewOf("a", "a")));
-  EXPECT_FALSE(Admits("a:1", ViewOf("a", "a", kOtherCluster)));
-  EXPECT_FALSE(Admits("b:1", ViewOf("b", "a", kOtherCluster)));
+  EXPECT_FALSE(Admits("a:1", ViewOf("a", "a", kForeignCluster)));
+  EXPECT_FALSE(Admits("b:1", ViewOf("b", "a", kForeignCluster)));
   EXPECT_TRUE(Admits("c:1", ViewOf("c", "c")));
-  EXPECT_FALSE(Admits("a:1", ViewOf("a", "a", kOtherCluster)));
+  EXPECT_FALSE(Admits("a:1", ViewOf("a", "a", kForeignCluster)));
 }
 
 TEST_F(KnownClusterTest, ClusterWithOtherMemberNamesIsRefusedEvenAtAllAddresses) {
   ASSERT_TRUE(Admits("a:1", ViewOf("a", "a")));
-  ClusterView other = ViewOf("x", "x", kOtherCluster);
+  ClusterView other = ViewOf("x", "x", kForeignCluster);
   other.members = {{{"x", 1}, "a:1"}, {{"y", 1}, "b:1"}, {{"c", 1}, "c:1"}};
   for (const char* address : {"a:1", "b:1", "c:1", "a:1"}) EXPECT_FALSE(Admits(address, other));
 }
 
 TEST_F(KnownClusterTest, SuccessorAfterDisasterRecoveryIsAcceptedAtOnceEvenIfIdIsPinned) {
-  ClusterView recovered = ViewOf("b", "b", kOtherCluster);
+  ClusterView recovered = ViewOf("b", "b", kForeignCluster);
   recovered.ancestors = {{.cluster = kOwnCluster}};
   ASSERT_TRUE(Admits("a:1", ViewOf("a", "a")));
   EXPECT_TRUE(Admits("b:1", recovered));
@@ -159,7 +159,7 @@ TEST_F(KnownClusterTest, ClientWithPinnedClusterIdRefusesClusterWithNewId) {
   KnownCluster pinned({"a:1", "b:1", "c:1"}, kOwnCluster);
   ASSERT_OK(pinned.Admit("a:1", ViewOf("a", "a"), now_));
   for (const char* address : {"a:1", "b:1", "c:1", "a:1"}) {
-    EXPECT_EQ(pinned.Admit(address, ViewOf("a", "a", kOtherCluster), now_).code(),
+    EXPECT_EQ(pinned.Admit(address, ViewOf("a", "a", kForeignCluster), now_).code(),
               absl::StatusCode::kPermissionDenied);
   }
   EXPECT_EQ(pinned.PopMajorityRefusal().code(), absl::StatusCode::kPermissionDenied);
@@ -178,13 +178,13 @@ TEST_F(KnownClusterTest,
   ASSERT_TRUE(admits(kOwnCluster));
   cluster.NoteConnected("balancer:1");
   for (int round = 0; round < 3; ++round) {
-    EXPECT_FALSE(admits(kOtherCluster));
-    EXPECT_FALSE(admits(kOtherCluster));
+    EXPECT_FALSE(admits(kForeignCluster));
+    EXPECT_FALSE(admits(kForeignCluster));
     EXPECT_TRUE(admits(kOwnCluster));
   }
-  EXPECT_FALSE(admits(kOtherCluster));
-  EXPECT_FALSE(admits(kOtherCluster));
-  EXPECT_TRUE(admits(kOtherCluster));
+  EXPECT_FALSE(admits(kForeignCluster));
+  EXPECT_FALSE(admits(kForeignCluster));
+  EXPECT_TRUE(admits(kForeignCluster));
 }
 
 // With a port mapping, the member's own address may lead to another cluster on the client's host.
@@ -194,7 +194,7 @@ TEST_F(KnownClusterTest, ForeignClusterIsRefusedAtMemberAddressWhereOwnClusterWa
   view.members.resize(1);
   ASSERT_OK(cluster.Admit("mapped:1", view, now_));
   cluster.NoteFailure("mapped:1", absl::UnavailableError("no answer"));
-  view.cluster = kOtherCluster;
+  view.cluster = kForeignCluster;
   EXPECT_FALSE(cluster.Admit("a:1", view, now_).ok());
   EXPECT_FALSE(cluster.Admit("a:1", view, now_ + absl::Hours(1)).ok());
 }

@@ -24,7 +24,7 @@
 namespace tenure::backends {
 
 inline constexpr ClusterId kOwnCluster = {1, 1};
-inline constexpr ClusterId kOtherCluster = {2, 2};
+inline constexpr ClusterId kForeignCluster = {2, 2};
 
 // The ClusterView with which `member` answers a greeting: `leader` leads, and the members are a, b
 // and c at the addresses a:1, b:1 and c:1.

@@ -61,7 +61,9 @@ class SuccessionTest : public SuccessionFixture, public ::testing::WithParamInte
     cluster_.options().change = [floor](MemberOptions& options) { options.revision_floor = floor; };
     for (const int member : {1, 2}) Wipe(member);
     if (GetParam() != "recovery") Wipe(0);
-    if (GetParam() == "restore") ASSERT_OK(Restore(0, floor));
+    if (GetParam() == "restore") {
+      ASSERT_OK(Restore(0, floor));
+    }
     cluster_.StartAll();
     if (GetParam() == "recovery") {
       world_.RunFor(absl::Seconds(2));

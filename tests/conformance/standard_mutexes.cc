@@ -6,6 +6,7 @@
 #include <future>
 #include <mutex>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "conformance/conformance.h"
@@ -23,7 +24,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-auto OnAnotherThread(auto function) { return std::async(std::launch::async, function); }
+auto OnAnotherThread(auto function) { return std::async(std::launch::async, std::move(function)); }
 
 bool AwaitWaiter(const SharedMutex& mutex) {
   return process::Eventually([&] {

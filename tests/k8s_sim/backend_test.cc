@@ -176,7 +176,8 @@ TEST_F(K8sBackend, MissingRightIsTheOneThatTheServerNames) {
   Let("b", "watch", {.refusal = 403, .body = R"({"message": "User cannot watch resource"})"});
   EXPECT_THAT(b_.election("e").Campaign(), FailsWith(kDenied, "allow `watch`"));
   Let("b", "get", {.refusal = 403, .body = R"({"message": "exceeded quota"})"});
-  EXPECT_THAT(b_.election("e").Leader().status().message(), ::testing::StartsWith("cannot get"));
+  EXPECT_THAT(std::string(b_.election("e").Leader().status().message()),
+              ::testing::StartsWith("cannot get"));
 }
 
 TEST_F(K8sBackend, WaitOutlastsABriefRefusalAndNamesALastingOne) {

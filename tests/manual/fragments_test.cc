@@ -53,7 +53,7 @@ TEST(ManualFragment, ReadmeLocksLeadsChargesAndStartsItsJob) {
   const auto AssignWork = [&](Revision /*term*/) { led = true; };
   const auto Charge = [](const std::string& key) { return "receipt for " + key; };
   const auto WriteReport = [](absl::Time /*due*/) { return absl::OkStatus(); };
-  const auto run = [&]() -> absl::Status {
+  const auto run_blocks = [&]() -> absl::Status {
 #include "blocks/readme_start_replica.inc"
     EXPECT_TRUE(replica->readiness().can_grant);
 #include "blocks/readme_take_lock.inc"
@@ -66,7 +66,7 @@ TEST(ManualFragment, ReadmeLocksLeadsChargesAndStartsItsJob) {
     return report.status();
   };
   setenv("TENURE_CLUSTER", "memory:", /*overwrite=*/1);
-  EXPECT_OK(run());
+  EXPECT_OK(run_blocks());
   unsetenv("TENURE_CLUSTER");
 }
 

@@ -27,6 +27,42 @@ bool BeginsRecoveredCluster(const raft::Output& output) {
 
 }  // namespace
 
+class Member::Port final : public member::PortSink {
+ public:
+  explicit Port(member::Node& node) : node_(node), port_(node.OpenPort(this)) {}
+  void Ask(ChangeMembers change, absl::AnyInvocable<void(const std::string& why)> done) {
+    const bool own = change.action == MemberAction::kRecover;
+    Command command;
+    command.operation = std::move(change);
+    ClientRequest request{.id = ++last_, .kind = own ? RequestKind::kMember : RequestKind::kRead};
+    request.command = machine::EncodeCommand(command);
+    asked_[last_] = std::move(done);
+    std::vector<ClientRequest> requests;
+    requests.push_back(std::move(request));
+    node_.SendOnPort(port_, std::move(requests));
+  }
+  void OnMessage(ServerMessage message) override {
+    for (const ClientReply& each : message.replies) {
+      const auto asked = asked_.find(each.id);
+      if (asked == asked_.end()) continue;
+      auto done = std::move(asked->second);
+      asked_.erase(asked);
+      const absl::StatusOr<Reply> reply =
+          each.answer != nullptr ? *each.answer : machine::DecodeReply(each.reply);
+      const bool answered = each.refusal == Refusal::kNone && reply.ok();
+      const std::string why = answered ? reply->message : each.message;
+      const bool accepted = answered && reply->code == ReplyCode::kOk;
+      done(accepted ? "" : why.empty() ? "refused" : why);
+    }
+  }
+
+ private:
+  member::Node& node_;
+  const member::PortId port_;
+  std::uint64_t last_ = 0;
+  std::map<std::uint64_t, absl::AnyInvocable<void(const std::string& why)>> asked_;
+};
+
 Member::Member(Scene& scene, Members& all, int number)
     : program_(scene.plan.program),
       scene_(scene),
@@ -336,42 +372,6 @@ void Member::OnApplied(const ClusterId& cluster, const raft::Entry& entry,
 }
 
 // ---- Operators' requests
-
-class Member::Port final : public member::PortSink {
- public:
-  explicit Port(member::Node& node) : node_(node), port_(node.OpenPort(this)) {}
-  void Ask(ChangeMembers change, absl::AnyInvocable<void(const std::string& why)> done) {
-    const bool own = change.action == MemberAction::kRecover;
-    Command command;
-    command.operation = std::move(change);
-    ClientRequest request{.id = ++last_, .kind = own ? RequestKind::kMember : RequestKind::kRead};
-    request.command = machine::EncodeCommand(command);
-    asked_[last_] = std::move(done);
-    std::vector<ClientRequest> requests;
-    requests.push_back(std::move(request));
-    node_.SendOnPort(port_, std::move(requests));
-  }
-  void OnMessage(ServerMessage message) override {
-    for (const ClientReply& each : message.replies) {
-      const auto asked = asked_.find(each.id);
-      if (asked == asked_.end()) continue;
-      auto done = std::move(asked->second);
-      asked_.erase(asked);
-      const absl::StatusOr<Reply> reply =
-          each.answer != nullptr ? *each.answer : machine::DecodeReply(each.reply);
-      const bool answered = each.refusal == Refusal::kNone && reply.ok();
-      const std::string why = answered ? reply->message : each.message;
-      const bool accepted = answered && reply->code == ReplyCode::kOk;
-      done(accepted ? "" : why.empty() ? "refused" : why);
-    }
-  }
-
- private:
-  member::Node& node_;
-  const member::PortId port_;
-  std::uint64_t last_ = 0;
-  std::map<std::uint64_t, absl::AnyInvocable<void(const std::string& why)>> asked_;
-};
 
 void Member::Ask(ChangeMembers change, absl::AnyInvocable<void(const std::string& why)> done) {
   machine_->loop().Post([this, change = std::move(change), done = std::move(done)]() mutable {

@@ -4,15 +4,6 @@
 
 #include "tenure/testing/namespace.h"
 
-// GCC defines a macro for each sanitizer. Clang 14 only has __has_feature.
-#if defined(__has_feature)
-#if __has_feature(thread_sanitizer)
-#define TENURE_TEST_THREAD_SANITIZED 1
-#endif
-#if __has_feature(address_sanitizer)
-#define TENURE_TEST_SANITIZED 1
-#endif
-#endif
 #if defined(__SANITIZE_THREAD__)
 #define TENURE_TEST_THREAD_SANITIZED 1
 #endif

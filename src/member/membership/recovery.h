@@ -133,7 +133,7 @@ class Recovery final : private Part {
   Responder& responder_;
 
   struct Asking {
-    Asking() {}  // NOLINT(*-use-equals-default): Clang 14 needs it for std::optional
+    Asking() {}  // NOLINT(*-use-equals-default): Clang needs it for std::optional
     // Either of the last two can follow the other.
     enum class Stage : std::uint8_t { kWaits, kAsksWhoRuns, kAsksToAgree };
     Stage stage = Stage::kWaits;

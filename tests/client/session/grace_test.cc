@@ -72,7 +72,7 @@ struct Scene {
 
 TEST(Grace, IsAQuarterOfTheTtlAndAtMostTheOption) {
   const std::vector<std::tuple<SessionOptions, absl::Duration>> cases = {
-      {{}, Seconds(2.5)},
+      {SessionOptions(), Seconds(2.5)},
       {{.ttl = Seconds(60)}, Seconds(5)},
       {{.grace = Seconds(1)}, Seconds(1)},
       {{.clock_drift_max = 0.1}, Seconds(1.515)},

@@ -208,8 +208,11 @@ class Scene {
     bool granted = false;
     const auto note = [&granted](const auto& guard) { granted = guard.ok(); };
     const absl::Duration wait = Seconds(40);
-    dice == 2 ? waiter.coordinator.AcquireAll({{"free"}, {name}}, {.wait = wait}, note)
-              : waiter.coordinator.mutex(name).Lock({.wait = wait}, note);
+    if (dice == 2) {
+      waiter.coordinator.AcquireAll({{"free"}, {name}}, {.wait = wait}, note);
+    } else {
+      waiter.coordinator.mutex(name).Lock({.wait = wait}, note);
+    }
     world_.RunFor(kPrompt);
     if (dice == 0) world_.RunFor(keeper.keep);
     if (dice == 1) {

@@ -115,7 +115,8 @@ TEST(PacingTest, SwitchRefusesAnUnknownRuleAndListsTheKnownOnes) {
   EXPECT_OK(CheckPacingRules("lend,park_releases,park_waking,"));
   const absl::Status refused = CheckPacingRules("lend,parking");
   EXPECT_TRUE(absl::IsInvalidArgument(refused)) << refused;
-  EXPECT_THAT(refused.message(), ::testing::ContainsRegex("'parking' .* park_releases"));
+  EXPECT_THAT(std::string(refused.message()),
+              ::testing::ContainsRegex("'parking' .* park_releases"));
 }
 
 TEST(PacingTest, WritesManyMessagesAtOnceAndATurnsFirstMessageIfOnlyOneRequestIsInFlight) {

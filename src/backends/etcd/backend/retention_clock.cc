@@ -49,8 +49,8 @@ Task<absl::StatusOr<bool>> RetentionClock::TryToRead(RetryState& retry) {
   Client& client = context_.client;
   const std::string key = context_.keys.clock();
   const Instant asked_at = context_.loop.Now();
-  const absl::StatusOr<TxnResponse> before =
-      co_await client.Run({.success = {etcd::Read({key})}}, retry);
+  const Txn read{.success = {etcd::Read({key})}};
+  const absl::StatusOr<TxnResponse> before = co_await client.Run(read, retry);
   if (!before.ok()) co_return before.status();
   const KeyValue* const stored = FirstKey(*before, 0);
   const ClockState state = stored == nullptr ? ClockState() : ValueOf<ClockState>(*stored);
