@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.22...4.4)
+cmake_minimum_required(VERSION 4.4)
 file(STRINGS include/tenure/version.h tenure_version REGEX "^#define TENURE_VERSION_(MAJOR|MINOR|PATCH) ")
 list(TRANSFORM tenure_version REPLACE ".* " "")
 list(JOIN tenure_version . tenure_version)
@@ -6,6 +6,10 @@ set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS include/tenure/ve
 project(tenure VERSION ${tenure_version} LANGUAGES CXX
   DESCRIPTION "Lease-based locks, leader election and idempotency, agreed by Raft"
   HOMEPAGE_URL "")
+include(src/cmake/least_compiler.cmake)
+if(tenure_compiler_problem)
+  message(FATAL_ERROR "${tenure_compiler_problem}")
+endif()
 
 # ---- Options ---------------------------------------------------------------------------------------
 option(TENURE_BUILD_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
@@ -14,15 +18,13 @@ option(TENURE_BUILD_EXAMPLES "Build the examples" ${PROJECT_IS_TOP_LEVEL})
 option(TENURE_BUILD_PROGRAM "Build the tenure program (needs gRPC)" ${PROJECT_IS_TOP_LEVEL})
 option(TENURE_BUILD_ALL_LIBRARIES "Also build the libraries that nothing links" ${PROJECT_IS_TOP_LEVEL})
 option(TENURE_WARNINGS_AS_ERRORS "Treat warnings as errors" OFF)
-option(TENURE_ONLY_MAIN_TESTS "Give the label `slow` to all tests but the main ones" OFF)
 option(TENURE_PACING_SWITCHES "For benchmarks: read the environment variable TENURE_PACING_OFF" OFF)
 option(TENURE_PRECOMPILE_HEADERS
-  "With Clang, precompile common headers; needs equal TENURE_LIBRARY_OPTIONS and TENURE_TEST_OPTIONS" OFF)
+  "Precompile common headers; the library and the tests then need the same optimisation" OFF)
+option(TENURE_STATIC_LIBSTDCXX "Link libstdc++ into the program and libtenure_c, so that they run without GCC 16" ON)
 set(TENURE_LIBRARY_OPTIONS "" CACHE STRING "Compiler options for the library and the program, after all others")
 set(TENURE_TEST_OPTIONS "" CACHE STRING
   "Compiler options for the tests, the examples and the benchmarks, after all others")
-set(TENURE_TEST_COMPILER "" CACHE STRING
-  "In a build with GCC: names of a Clang, 16 or later. The first that is installed compiles the tests")
 set(TENURE_SANITIZE "" CACHE STRING "Sanitizers: empty, address (with undefined) or thread")
 set_property(CACHE TENURE_SANITIZE PROPERTY STRINGS "" address thread)
 
@@ -92,7 +94,8 @@ if(TENURE_CURL_INCLUDE_DIR OR TENURE_BUILD_K8S)
 endif()
 # Without SQLite, members keep their state in memory.
 tenure_optional_part(TENURE_BUILD_SQLITE "Build the storage on disk" SQLite::SQLite3 SQLite3)
-# Newer versions of CMake deprecate the first name (https://cmake.org/cmake/help/latest/module/FindSQLite3.html).
+# CMake's module deprecates the first name, which other packages of SQLite still define
+# (https://cmake.org/cmake/help/latest/module/FindSQLite3.html).
 set(tenure_sqlite_target SQLite::SQLite3)
 if(TARGET SQLite3::SQLite3)
   set(tenure_sqlite_target SQLite3::SQLite3)
@@ -152,7 +155,8 @@ if(PROJECT_IS_TOP_LEVEL)
   find_program(TENURE_MOLD mold)
   find_program(TENURE_LLD ld.lld)
   if(TENURE_MOLD)
-    add_link_options(-fuse-ld=mold)
+    # Debian 13's mold cannot read the linker script by which GCC 16 adds libatomic. Tenure needs no libatomic.
+    add_link_options(-fuse-ld=mold $<$<CXX_COMPILER_ID:GNU>:-fno-link-libatomic>)
     # The linker keeps the first copy of an inline function. The libraries come first, so that their optimised copies
     # win over those compiled with TENURE_TEST_OPTIONS. mold resolves symbols in either order.
     set(CMAKE_CXX_LINK_EXECUTABLE

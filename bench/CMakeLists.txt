@@ -43,7 +43,7 @@ add_custom_command(
   VERBATIM)
 add_library(tenure_bench_etcd STATIC ${generated}/bench/load/etcd.pb.cc)
 target_include_directories(tenure_bench_etcd SYSTEM PUBLIC ${generated})
-target_compile_features(tenure_bench_etcd PUBLIC cxx_std_20)
+target_compile_features(tenure_bench_etcd PUBLIC cxx_std_23)
 target_compile_options(tenure_bench_etcd PRIVATE -w)
 target_link_libraries(tenure_bench_etcd PUBLIC protobuf::libprotobuf)
 tenure_test_code(tenure_bench_etcd)
@@ -90,15 +90,12 @@ if(TARGET benchmark::benchmark)
     SOURCES micro/coordinator_cases.cc micro/micro_main.cc micro/storage_cases.cc instructions/pure_cases.cc
     DEPS tenure_bench_servers tenure::all tenure_machine tenure_raft absl::synchronization benchmark::benchmark)
   target_compile_definitions(tenure_bench_program PRIVATE $<$<BOOL:${TENURE_BUILD_SQLITE}>:TENURE_BENCH_SQLITE>)
-  target_compile_options(tenure_bench_program PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
   tenure_test_code(tenure_bench_program)
 endif()
 
 tenure_program(tenure_instructions
   SOURCES instructions/instructions_main.cc instructions/pure_cases.cc
   DEPS tenure::all tenure_machine tenure_raft tenure_testing)
-# At -O3, GCC 12 takes the move of a string in pure_cases.cc for a read of uninitialised memory.
-target_compile_options(tenure_instructions_program PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 if(TENURE_BUILD_PROMETHEUS)
   target_link_libraries(tenure_instructions_program PRIVATE tenure::prometheus)
   target_compile_definitions(tenure_instructions_program PRIVATE TENURE_WITH_PROMETHEUS=1)

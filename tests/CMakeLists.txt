@@ -1,11 +1,11 @@
 find_package(GTest CONFIG REQUIRED)
 include(tenure_test.cmake)
 include(manual/blocks.cmake)
-# At -O3, GCC 12 takes the copy of an empty std::optional or of a variant for a read of uninitialised memory.
+# GCC takes the clean-up of a nested aggregate for a read of uninitialised memory.
 add_compile_options($<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
-# Optimising the tests would take several times as long as running them.
+# Optimising the tests fully would take several times as long as running them.
 if(NOT TENURE_TEST_OPTIONS)
-  set(TENURE_TEST_OPTIONS -O0)
+  set(TENURE_TEST_OPTIONS -Og)
 endif()
 
 # What `cmake --install` needs.

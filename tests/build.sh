@@ -17,8 +17,6 @@ trap 'rm -f "$log"' EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
 
-# Without optimisation, Clang compiles Tenure faster than GCC.
-if [ "$preset" = trial ] && command -v clang++ >/dev/null; then export CXX=${CXX:-clang++}; fi
 cmake --preset "$preset" "${settings[@]}" >"$log" 2>&1 </dev/null || { cat "$log"; echo "Configuring failed"; exit 1; }
 
 # Turns Ninja's "[17/63] Building ..." into progress: one updating line on a terminal, otherwise a line every 10 %.

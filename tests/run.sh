@@ -1,11 +1,12 @@
 #!/bin/bash
 # Builds Tenure and runs its tests. On Debian it first installs what is missing.
 #
-#   tests/run.sh [--preset NAME] [--slow | --all] [-DNAME=VALUE...] [TARGET...] [-- ctest arguments...]
-#     without options the main tests, in the unoptimised build of examples/local_cluster.sh
+#   tests/run.sh [--preset NAME] [--further | --slow | --all] [-DNAME=VALUE...] [TARGET...] [-- ctest arguments...]
+#     without options the main tests, in the build of examples/local_cluster.sh
+#     --further       the tests that are neither main nor slow. It adds the parts that this build lacks, such as etcd
+#     --slow, --all   only the slow tests, or all tests
 #     --preset NAME   release: the optimised library and the program as they are installed, with all tests but the slow
 #                     ones. The other presets are quick, debug, asan and tsan
-#     --slow, --all   only the tests with the label `slow`, or those too
 #     -DNAME=VALUE    a setting for CMake
 #     TARGET          only the tests whose names begin with it, such as member_test
 #
@@ -18,25 +19,32 @@ unset CTEST_PARALLEL_LEVEL CTEST_OUTPUT_ON_FAILURE "${!GTEST_@}"
 
 cd "$(dirname "$0")/.." || exit 1
 
-preset=trial targets=(quick_tests) speed= chosen=() named=() settings=(-DTENURE_BUILD_TESTS=ON)
+preset=trial tiers=() chosen=() named=() settings=(-DTENURE_BUILD_TESTS=ON) group=
 hint=
-[ $# -gt 0 ] || hint='These were the main tests. `tests/run.sh --preset release` runs more, on the optimised library.'
+[ $# -gt 0 ] || hint='These were the main tests. `tests/run.sh --further` runs more.'
 while [ $# -gt 0 ]; do
   case $1 in
     --preset) preset=${2:?--preset needs a name}; shift ;;
-    --slow) targets=(slow_tests) speed=slow- ;;
-    --all) targets=(quick_tests slow_tests) speed='(slow-)?' ;;
+    --further) tiers=(further) settings+=(-DTENURE_BUILD_{C,ETCD,K8S}"=ON") group=ci ;;
+    --slow) tiers=(slow) ;;
+    --all) tiers=(main further slow) ;;
     -D*|-W*) settings+=("$1") ;;
-    --help|-h) sed -n '2,14s/^# \{0,1\}//p' tests/run.sh; exit 0 ;;
+    --help|-h) sed -n '2,15s/^# \{0,1\}//p' tests/run.sh; exit 0 ;;
     --) shift; break ;;
     -*) echo "tests/run.sh: unknown option '$1'; put arguments for ctest after --, or see --help" >&2; exit 64 ;;
     *) named+=("$1") ;;
   esac
   shift
 done
+[ "$preset" = trial ] || group=ci
+if [ ${#tiers[@]} = 0 ]; then
+  if [[ ${#named[@]} = 0 && $preset =~ ^(trial|coverage)$ ]]; then tiers=(main); else tiers=(main further); fi
+fi
+any_of() { (IFS='|'; echo "($*)"); }
+targets=("${tiers[@]/%/_tests}")
 if [ ${#named[@]} -gt 0 ]; then
-  targets=("${named[@]}") chosen=(-R "^($(IFS='|'; echo "${named[*]}"))[.]")
-elif [ "$preset" = release ] && [ "${targets[0]}" = quick_tests ]; then
+  targets=("${named[@]}") chosen=(-R "^$(any_of "${named[@]}")[.]")
+elif [[ $preset =~ ^(trial|release)$ && ${tiers[*]} = *further* ]]; then
   targets+=(all)  # also the examples that no test runs
 fi
 
@@ -69,7 +77,7 @@ fail() {  # for failures before any test ran
   exit 1
 }
 
-if [ "$preset" = trial ]; then tests/setup.sh; else tests/setup.sh ci; fi || fail "set-up failed"
+tests/setup.sh $group || fail "set-up failed"
 
 # The build and ctest run in the background, so that this script handles signals at once. The build gets its own process
 # group, so that all its processes can be killed together.
@@ -80,16 +88,10 @@ set +m
 wait "$build_pid" || { build_pid=; fail "the build failed, so no test ran"; }
 build_pid=
 
-# Turns address randomisation off. On recent kernels, it keeps Clang 14's sanitizers from mapping their shadow memory.
-launcher=()
-if [[ $preset = [at]san ]] && setarch "$(uname -m)" -R true 2>/dev/null; then
-  launcher=(setarch "$(uname -m)" -R)
-fi
-
 status=0
 last_failed=build/$preset/Testing/Temporary/LastTestsFailed.log
 run_tests() {  # LABEL JOBS CTEST_ARGUMENT...
-  env "$mark" "${launcher[@]}" ctest --test-dir "build/$preset" -L "^$speed$1\$" \
+  env "$mark" ctest --test-dir "build/$preset" -L "^$(any_of "${tiers[@]}")-$1\$" \
     --parallel "${TENURE_TEST_JOBS:-$2}" --output-on-failure --progress --no-tests=ignore \
     --output-junit "$reports/$1" --test-output-size-passed 1000000 "${chosen[@]}" "${@:3}" </dev/null &
   ctest_pid=$!
@@ -102,7 +104,7 @@ if [[ $preset = [at]san ]]; then per_core=2; else per_core=3; fi
 if [[ " $* " = *" --rerun-failed "* ]]; then
   [ -s "$last_failed" ] || fail "no test failed in the last run, so there is none to repeat"  # ctest would run all
   # ctest repeats tests by their numbers, which change with a new test or with -E.
-  repeated=$("${launcher[@]}" ctest --test-dir "build/$preset" -N "${chosen[@]}" "$@" | sed -n 's/^ *Test *#\([0-9]*\): /\1:/p' | sort)
+  repeated=$(ctest --test-dir "build/$preset" -N "${chosen[@]}" "$@" | sed -n 's/^ *Test *#\([0-9]*\): /\1:/p' | sort)
   [ "$repeated" = "$(sort "$last_failed")" ] || fail "the list of tests has changed since the last run; run them without --rerun-failed"
   run_tests all 1 "$@"  # that option ignores labels
 else

@@ -1,13 +1,14 @@
 #!/bin/sh
 # Installs the packages that a bare Debian 12 or 13 needs to build and run Tenure. If none is missing, it prints nothing and
-# does not use the network.
+# does not use the network. It first checks for GCC 16 and CMake 4.4, which tests/toolchain.sh can install.
 #
 #   tests/setup.sh [GROUP...]     installs the basic packages, and those of these groups:
-#     ci      Clang and its tools, for .ci/run and the presets asan and tsan; PostgreSQL, PgBouncer and web frameworks, for the kit;
+#     ci      Clang 22 and its tools, for .ci/run and the presets asan and tsan; PostgreSQL, PgBouncer and web frameworks, for the kit;
 #             haproxy and nginx, for the tests of proxies; mandoc, shells, systemd and Meson, for the tests of the packages;
 #             Prometheus, for the tests of the metrics; Chromium and Python, for the test of the status page;
 #             Redis, for the test of the event consumer; etcd, for the tests of the backend over it;
-#             Python's tools, gunicorn, Go, libc++ and BoringSSL, for the tests of the C library; Spin, for the models
+#             Python's tools, gunicorn, Go, libc++ and BoringSSL, for the tests of the C library; Spin, for the models;
+#             Debian's own compilers and CMake, which the C++ API must refuse
 #     tools   Kubernetes' servers, Compose, Conan, actionlint, an old libcurl and a current Abseil, which Debian lacks. micromamba installs them from
 #             conda-forge into build/tools. Also the etcd of Debian's suite forky, which is only unpacked there
 #     postgres  PostgreSQL and its clients for C++. `ci` includes it
@@ -16,12 +17,23 @@
 #   tests/setup.sh --trial        installs only what examples/local_cluster.sh needs
 set -eu
 
-packages="clang cmake ninja-build pkg-config mold libabsl-dev libssl-dev libprotobuf-dev protobuf-compiler libgrpc++-dev
+gcc=$(echo __GNUC__ | ${CXX:-c++} -E -P -x c++ - 2>/dev/null | grep -x '[0-9]*' || echo 0)
+cmake=$(cmake --version 2>/dev/null | sed -n 's/^cmake version //p')
+if [ "$gcc" -lt 16 ] || ! printf '4.4\n%s\n' "$cmake" | sort -CV; then
+  compiler=$(${CXX:-c++} --version 2>/dev/null | sed -n 1p)
+  cat >&2 <<END
+Tenure needs GCC 16 and CMake 4.4. This machine has:
+  ${CXX:-c++}: ${compiler:-not found}
+  cmake: ${cmake:-not found}
+Put newer ones first in PATH, or name the compiler in CXX. On Debian, tests/toolchain.sh installs both.
+END
+  exit 69
+fi
+
+packages="binutils ninja-build pkg-config mold libabsl-dev libssl-dev libprotobuf-dev protobuf-compiler libgrpc++-dev
   protobuf-compiler-grpc libcli11-dev nlohmann-json3-dev libnghttp2-dev libsqlite3-dev libevent-dev prometheus-cpp-dev"
-new_clang=clang-tidy
-! grep -qsx VERSION_CODENAME=bookworm /etc/os-release || new_clang="clang-22 clang-tidy-22"
 if [ "$*" != --trial ]; then
-  packages="$packages g++ git ccache patch procps openssl sqlite3 xz-utils
+  packages="$packages dpkg-dev file git ccache patch procps openssl sqlite3 xz-utils
     libasio-dev libgtest-dev libgmock-dev libbenchmark-dev libhiredis-dev libsystemd-dev libcurl4-openssl-dev"
 fi
 [ "$*" != --trial ] || shift
@@ -30,13 +42,14 @@ site="mkdocs mkdocs-material python3-pymdownx python3-pygments doxygen"
 tools=
 for group in "$@"; do
   case $group in
-    ci) packages="$packages clang-format-22 libclang-rt-dev $new_clang lld llvm util-linux valgrind postgresql libpq-dev haproxy nginx
+    ci) packages="$packages clang-format-22 clang-22 clang-tidy-22 libclang-rt-22-dev lld llvm-22
+      util-linux valgrind postgresql libpq-dev haproxy nginx
       mandoc zsh fish bash-completion systemd iproute2 tzdata prometheus curl chromium python3 redis-server
       etcd-server etcd-client meson flake8 mypy python3-pip python3-setuptools python3-wheel python3-venv gunicorn golang-go
       python3-gevent python3-eventlet python3-pytest python3-celery python3-fastapi python3-uvicorn
       python3-django python3-psycopg python3-psycopg2 python3-asyncpg python3-sqlalchemy python3-flask python3-httpx
       pgbouncer libcpp-httplib-dev libpqxx-dev python3-grpcio python3-protobuf python3-wrapt
-      libc++-dev libc++abi-dev android-libboringssl-dev jq time spin shellcheck mmdebstrap $site" ;;
+      clang g++ cmake libc++-dev libc++abi-dev android-libboringssl-dev jq time spin shellcheck mmdebstrap $site" ;;
     postgres) packages="$packages postgresql libpq-dev libpqxx-dev" ;;
     site) packages="$packages $site" ;;
     tools) tools=$(cd "$(dirname "$0")/.." && pwd)/build/tools ;;

@@ -1,10 +1,10 @@
-# These functions define the tests. A test's name begins with the target that builds it, as in `raft_test.0`.
+# These functions define the tests. A test's name begins with the target that builds it, as in `raft_test.main0`.
 #
 #   tenure_test(<program> [SOURCES ...] [DEPS ...] [<option>...])
 #       A GoogleTest program.
 #       SHARDS <n>         n processes share the cases. Without it, each case has a process of its own.
-#       SLOW <pattern>...  These cases get the label `slow`. With `*`, the program is built only for the slow tests.
-#       HEAVY <pattern>... These cases are slow, unless the library is optimised and has no sanitizer or emulator.
+#       SLOW <pattern>...  These cases are slow. With `*`, the program is built only for the slow tests.
+#       HEAVY <pattern>... These cases are no main tests. With a sanitizer, an emulator or a debug build, they are slow.
 #       ALONE <word>       Each case that has this word in its name runs alone. It needs SHARDS.
 #       USES_TREE          Defines TENURE_SOURCE_DIR and TENURE_BIN_DIR. Other programs lack these paths, so that ccache can
 #                          share their objects between clones.
@@ -15,14 +15,15 @@
 #       Any other command. The exit status 77 skips it.
 #
 # Both kinds take these options:
-#       MAIN               It runs in the preset `trial`, where all other tests are slow.
+#       MAIN               It is one of the main tests, which README's command runs.
 #       CLOCK              It needs the real clock, for example for leases or elections, and mostly waits.
 #       PROCESS            Like CLOCK, for a test that starts several processes. It counts as two, and is slow with a sanitizer.
 #       RUN_SERIAL         It runs alone. That is for a test that needs the real clock and also computes or compiles.
 #       TIMEOUT <seconds>  For each process, if the default of 600 is too short.
 #
-# Each test has one label: `clock`, or else `cpu`. That of a slow test is `slow-clock` or `slow-cpu`. tests/run.sh runs the
-# two kinds in turn, so that no lease expires because another test has the processor.
+# Each test has one label, such as `main-cpu`. Its first word is the test's tier: `main`, `slow`, or else `further`. Its second
+# word is `clock`, or else `cpu`. tests/run.sh runs those two kinds in turn, so that no lease expires because another test has
+# the processor.
 include(GoogleTest)
 
 # The cases that ctest does not get. tests/process/released.sh runs those that need the last release.
@@ -31,17 +32,19 @@ if(TENURE_SANITIZE)
   string(APPEND tenure_unregistered_cases ":*_NoSanitizer")
 endif()
 
-# These build what the tests without and with the label `slow` need.
-add_custom_target(quick_tests)
+# These build what the tests of each tier need.
+add_custom_target(main_tests)
+add_custom_target(further_tests)
 add_custom_target(slow_tests)
 
-# Reads the options of both kinds from TEST_*. Sets `label`, `properties`, and `all_slow` to whether this build makes the test
-# slow.
+# Reads the options of both kinds from TEST_*. Sets `tier`, `kind` and `properties`.
 macro(_tenure_read_test_options)
-  set(all_slow FALSE)
-  if((TENURE_ONLY_MAIN_TESTS AND NOT TEST_MAIN) OR (TENURE_SANITIZE AND TEST_PROCESS) OR
-      (TENURE_SANITIZE STREQUAL "thread" AND TEST_NO_THREADS))
-    set(all_slow TRUE)
+  if((TENURE_SANITIZE AND TEST_PROCESS) OR (TENURE_SANITIZE STREQUAL "thread" AND TEST_NO_THREADS))
+    set(tier slow)
+  elseif(TEST_MAIN)
+    set(tier main)
+  else()
+    set(tier further)
   endif()
   if(NOT TEST_TIMEOUT)
     set(TEST_TIMEOUT 600)
@@ -58,9 +61,9 @@ macro(_tenure_read_test_options)
     # Shards are long, so they start first.
     list(APPEND properties COST 30)
   endif()
-  set(label cpu)
+  set(kind cpu)
   if(TEST_CLOCK OR TEST_PROCESS)
-    set(label clock)
+    set(kind clock)
   endif()
 endmacro()
 
@@ -73,21 +76,26 @@ function(tenure_test name)
     target_compile_definitions(${name} PRIVATE
       TENURE_SOURCE_DIR="${PROJECT_SOURCE_DIR}" TENURE_BIN_DIR="${PROJECT_BINARY_DIR}/bin")
   endif()
-  if(TENURE_SANITIZE OR CMAKE_CROSSCOMPILING OR CMAKE_BUILD_TYPE STREQUAL "Debug" OR "-O0" IN_LIST TENURE_LIBRARY_OPTIONS)
+  if(tier STREQUAL "slow" OR "*" IN_LIST TEST_SLOW)
+    set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
+    _tenure_add_cases(${name} slow * "${tenure_unregistered_cases}")
+    return()
+  endif()
+  if(TENURE_SANITIZE OR CMAKE_CROSSCOMPILING OR CMAKE_BUILD_TYPE STREQUAL "Debug")
     list(APPEND TEST_SLOW ${TEST_HEAVY})
+    set(TEST_HEAVY)
   endif()
   list(JOIN TEST_SLOW ":" slow)
-  if(all_slow OR "*" IN_LIST TEST_SLOW)
-    set(slow "*")
-    set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
-  else()
-    add_dependencies(quick_tests ${name})
-    _tenure_add_cases(${name} * "${tenure_unregistered_cases}:${slow}" "" ${properties} LABELS ${label})
-  endif()
+  list(JOIN TEST_HEAVY ":" heavy)
   if(slow)
-    add_dependencies(slow_tests ${name})
-    _tenure_add_cases(${name} "${slow}" "${tenure_unregistered_cases}" slow ${properties} LABELS slow-${label})
+    _tenure_add_cases(${name} slow "${slow}" "${tenure_unregistered_cases}")
   endif()
+  set(excluded "${tenure_unregistered_cases}:${slow}")
+  if(tier STREQUAL "main" AND heavy)
+    _tenure_add_cases(${name} further "${heavy}" "${excluded}")
+    string(APPEND excluded ":${heavy}")
+  endif()
+  _tenure_add_cases(${name} ${tier} * "${excluded}")
 endfunction()
 
 # Sets `result` to a filter for those names that match `filter` and contain `word`. GoogleTest's filters have no "and".
@@ -116,22 +124,25 @@ function(_tenure_add_single_cases name filter)
     DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60 WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} PROPERTIES ${ARGN})
 endfunction()
 
-# Registers the cases that match `chosen` but not `excluded`, with the properties in the further arguments.
-function(_tenure_add_cases name chosen excluded shard_prefix)
+# Registers the cases that match `chosen` but not `excluded` in a tier.
+function(_tenure_add_cases name tier chosen excluded)
+  add_dependencies(${tier}_tests ${name})
+  list(APPEND properties LABELS ${tier}-${kind})
   if(NOT TEST_SHARDS)
-    _tenure_add_single_cases(${name} "${chosen}-${excluded}" ${ARGN})
+    _tenure_add_single_cases(${name} "${chosen}-${excluded}" ${properties})
     return()
   endif()
   if(TEST_ALONE)
     _tenure_narrow_filter(alone "${chosen}" ${TEST_ALONE})
-    _tenure_add_single_cases(${name} "${alone}-${excluded}" ${ARGN} RUN_SERIAL ON)
+    _tenure_add_single_cases(${name} "${alone}-${excluded}" ${properties} RUN_SERIAL ON)
     string(APPEND excluded ":${alone}")
   endif()
   math(EXPR last "${TEST_SHARDS} - 1")
   foreach(shard RANGE ${last})
-    set(test ${name}.${shard_prefix}${shard})
+    set(test ${name}.${tier}${shard})
     add_test(NAME ${test} COMMAND ${name} --gtest_filter=${chosen}-${excluded} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-    set_tests_properties(${test} PROPERTIES ${ARGN} ENVIRONMENT "GTEST_TOTAL_SHARDS=${TEST_SHARDS};GTEST_SHARD_INDEX=${shard}")
+    set_tests_properties(${test} PROPERTIES ${properties}
+      ENVIRONMENT "GTEST_TOTAL_SHARDS=${TEST_SHARDS};GTEST_SHARD_INDEX=${shard}")
   endforeach()
 endfunction()
 
@@ -148,18 +159,16 @@ function(tenure_script_test name)
   if(NOT TARGET ${target})
     add_custom_target(${target})
   endif()
-  set(kind quick_tests)
-  if(all_slow OR TEST_SLOW)
-    set(kind slow_tests)
-    set(label slow-${label})
+  if(TEST_SLOW)
+    set(tier slow)
   endif()
   foreach(needed IN LISTS TEST_DEPS)
-    add_dependencies(${kind} ${needed})
+    add_dependencies(${tier}_tests ${needed})
     if(NOT needed STREQUAL target)
       add_dependencies(${target} ${needed})
     endif()
   endforeach()
   add_test(NAME ${name} COMMAND ${TEST_COMMAND} WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-  set_tests_properties(${name} PROPERTIES ${properties} LABELS ${label} SKIP_RETURN_CODE 77
+  set_tests_properties(${name} PROPERTIES ${properties} LABELS ${tier}-${kind} SKIP_RETURN_CODE 77
     ENVIRONMENT "${TEST_ENVIRONMENT}")
 endfunction()

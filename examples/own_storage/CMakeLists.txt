@@ -1,5 +1,5 @@
 # A project of its own, which needs only the installed package (docs/internals/own_parts.md).
-cmake_minimum_required(VERSION 3.22...4.4)
+cmake_minimum_required(VERSION 4.4)
 project(own_storage LANGUAGES CXX)
 find_package(tenure CONFIG REQUIRED COMPONENTS testing)
 find_package(OpenSSL REQUIRED)

@@ -1,5 +1,5 @@
 # A transport over TCP, built with the installed package alone (docs/internals/own_parts.md).
-cmake_minimum_required(VERSION 3.22...4.4)
+cmake_minimum_required(VERSION 4.4)
 project(own_transport LANGUAGES CXX)
 
 find_package(tenure 0.2 CONFIG REQUIRED COMPONENTS testing)

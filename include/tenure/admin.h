@@ -3,6 +3,8 @@
 #ifndef TENURE_ADMIN_H_
 #define TENURE_ADMIN_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <cstdint>
 #include <memory>
 #include <string>

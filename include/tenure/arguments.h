@@ -4,9 +4,7 @@
 #ifndef TENURE_ARGUMENTS_H_
 #define TENURE_ARGUMENTS_H_
 
-#ifndef __cpp_concepts
-#error "Tenure's headers need C++20: compile with -std=c++20, or include tenure/cxx17.h instead"
-#endif
+#include "tenure/internal/toolchain.h"
 
 #include <chrono>
 #include <concepts>

@@ -22,6 +22,8 @@
 #ifndef TENURE_AWAITABLE_H_
 #define TENURE_AWAITABLE_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <atomic>
 #include <coroutine>
 #include <cstdint>

@@ -5,6 +5,8 @@
 #ifndef TENURE_BACKUP_H_
 #define TENURE_BACKUP_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <cstdint>
 #include <functional>
 #include <stop_token>

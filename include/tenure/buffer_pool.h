@@ -5,6 +5,8 @@
 #ifndef TENURE_BUFFER_POOL_H_
 #define TENURE_BUFFER_POOL_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <cstddef>
 #include <memory>
 #include <string>

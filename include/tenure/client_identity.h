@@ -3,6 +3,8 @@
 #ifndef TENURE_CLIENT_IDENTITY_H_
 #define TENURE_CLIENT_IDENTITY_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <string>
 #include <vector>
 

@@ -3,6 +3,8 @@
 #ifndef TENURE_CONDITION_H_
 #define TENURE_CONDITION_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <cstdint>
 #include <string>
 #include <vector>

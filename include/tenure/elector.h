@@ -10,6 +10,8 @@
 #ifndef TENURE_ELECTOR_H_
 #define TENURE_ELECTOR_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <cstdint>
 #include <functional>
 #include <memory>

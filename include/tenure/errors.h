@@ -17,6 +17,8 @@
 #ifndef TENURE_ERRORS_H_
 #define TENURE_ERRORS_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <vector>
 
 #include "absl/status/status.h"

@@ -19,6 +19,8 @@
 #ifndef TENURE_FENCING_H_
 #define TENURE_FENCING_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <atomic>
 #include <cstddef>
 #include <cstdint>

@@ -10,6 +10,8 @@
 #ifndef TENURE_KEPT_LOCKS_H_
 #define TENURE_KEPT_LOCKS_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <cstddef>
 #include <cstdint>
 #include <memory>

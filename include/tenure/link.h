@@ -20,6 +20,8 @@
 #ifndef TENURE_LINK_H_
 #define TENURE_LINK_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <cstdint>
 #include <functional>
 #include <memory>

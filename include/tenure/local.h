@@ -3,6 +3,8 @@
 #ifndef TENURE_LOCAL_H_
 #define TENURE_LOCAL_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include "absl/status/statusor.h"
 #include "tenure/coordinator.h"
 

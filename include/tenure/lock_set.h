@@ -3,6 +3,8 @@
 #ifndef TENURE_LOCK_SET_H_
 #define TENURE_LOCK_SET_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <cstddef>
 #include <memory>
 #include <stop_token>

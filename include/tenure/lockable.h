@@ -13,6 +13,8 @@
 #ifndef TENURE_LOCKABLE_H_
 #define TENURE_LOCKABLE_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <chrono>
 #include <cstdint>
 #include <mutex>

@@ -3,6 +3,8 @@
 #ifndef TENURE_LOG_RECORD_H_
 #define TENURE_LOG_RECORD_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <cstdint>
 #include <string>
 #include <vector>

@@ -6,6 +6,8 @@
 #ifndef TENURE_LOOP_H_
 #define TENURE_LOOP_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <memory>
 #include <utility>
 

@@ -3,6 +3,8 @@
 #ifndef TENURE_MEMBER_OPTIONS_H_
 #define TENURE_MEMBER_OPTIONS_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <cstddef>
 #include <cstdint>
 #include <memory>

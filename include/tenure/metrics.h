@@ -4,6 +4,8 @@
 #ifndef TENURE_METRICS_H_
 #define TENURE_METRICS_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <cstdint>
 #include <map>
 #include <memory>

@@ -4,6 +4,8 @@
 #ifndef TENURE_NETWORK_OPTIONS_H_
 #define TENURE_NETWORK_OPTIONS_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <cstddef>
 #include <string>
 

@@ -3,6 +3,8 @@
 #ifndef TENURE_OBSERVER_H_
 #define TENURE_OBSERVER_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <memory>
 #include <stop_token>
 #include <string>

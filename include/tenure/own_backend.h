@@ -4,6 +4,8 @@
 #ifndef TENURE_OWN_BACKEND_H_
 #define TENURE_OWN_BACKEND_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <algorithm>
 #include <deque>
 #include <functional>

@@ -3,6 +3,8 @@
 #ifndef TENURE_REMOTE_H_
 #define TENURE_REMOTE_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <memory>
 #include <string>
 #include <vector>

@@ -9,6 +9,8 @@
 #ifndef TENURE_REPLICA_H_
 #define TENURE_REPLICA_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <memory>
 #include <string>
 

@@ -4,6 +4,8 @@
 #ifndef TENURE_REPLY_BYTES_H_
 #define TENURE_REPLY_BYTES_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <string>
 
 #include "absl/status/statusor.h"

@@ -12,6 +12,8 @@
 #ifndef TENURE_REQUEST_H_
 #define TENURE_REQUEST_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <algorithm>
 #include <chrono>
 #include <functional>

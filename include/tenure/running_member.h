@@ -4,6 +4,8 @@
 #ifndef TENURE_RUNNING_MEMBER_H_
 #define TENURE_RUNNING_MEMBER_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <chrono>
 #include <memory>
 #include <optional>

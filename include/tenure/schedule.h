@@ -3,6 +3,8 @@
 #ifndef TENURE_SCHEDULE_H_
 #define TENURE_SCHEDULE_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <chrono>
 #include <functional>
 #include <string>

@@ -13,6 +13,8 @@
 #ifndef TENURE_SCHEDULED_JOB_H_
 #define TENURE_SCHEDULED_JOB_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <cstdint>
 #include <functional>
 #include <memory>

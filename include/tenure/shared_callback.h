@@ -3,6 +3,8 @@
 #ifndef TENURE_SHARED_CALLBACK_H_
 #define TENURE_SHARED_CALLBACK_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <concepts>
 #include <cstddef>
 #include <memory>

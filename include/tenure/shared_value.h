@@ -4,6 +4,8 @@
 #ifndef TENURE_SHARED_VALUE_H_
 #define TENURE_SHARED_VALUE_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <cstdint>
 #include <memory>
 #include <optional>

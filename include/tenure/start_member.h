@@ -4,6 +4,8 @@
 #ifndef TENURE_START_MEMBER_H_
 #define TENURE_START_MEMBER_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <memory>
 
 #include "absl/status/statusor.h"

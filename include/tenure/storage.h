@@ -5,6 +5,8 @@
 #ifndef TENURE_STORAGE_H_
 #define TENURE_STORAGE_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <cstddef>
 #include <cstdint>
 #include <memory>

@@ -11,6 +11,8 @@
 #ifndef TENURE_STORAGE_IMAGE_H_
 #define TENURE_STORAGE_IMAGE_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <cstddef>
 #include <cstdint>
 #include <memory>

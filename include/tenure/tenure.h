@@ -27,6 +27,8 @@
 #ifndef TENURE_TENURE_H_
 #define TENURE_TENURE_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <memory>
 
 #include "absl/status/statusor.h"

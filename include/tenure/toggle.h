@@ -3,6 +3,8 @@
 #ifndef TENURE_TOGGLE_H_
 #define TENURE_TOGGLE_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <optional>
 
 namespace tenure {

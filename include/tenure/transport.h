@@ -7,6 +7,8 @@
 #ifndef TENURE_TRANSPORT_H_
 #define TENURE_TRANSPORT_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <cstdint>
 #include <memory>
 #include <optional>

@@ -5,6 +5,8 @@
 #ifndef TENURE_TYPES_H_
 #define TENURE_TYPES_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <algorithm>
 #include <cstdint>
 #include <limits>
@@ -86,7 +88,6 @@ struct MemberId {
   // Formats the id as name/incarnation, such as "n1/00c0ffee00c0ffee".
   std::string ToString() const { return absl::StrFormat("%s/%016x", name, incarnation); }
 
-  // NOLINTNEXTLINE(modernize-use-nullptr): clang-tidy 14 misreads the comparison that is generated
   friend auto operator<=>(const MemberId&, const MemberId&) = default;
   friend bool operator==(const MemberId&, const MemberId&) = default;
   template <typename H>

@@ -4,6 +4,8 @@
 #ifndef TENURE_VERSION_H_
 #define TENURE_VERSION_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <cstdint>
 
 // The build reads the project's version from these three lines.

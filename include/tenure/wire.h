@@ -21,6 +21,8 @@
 #ifndef TENURE_WIRE_H_
 #define TENURE_WIRE_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <cstddef>
 #include <cstdint>
 #include <optional>

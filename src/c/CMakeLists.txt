@@ -20,7 +20,7 @@ list(REMOVE_DUPLICATES libraries)
 # Sets <result> to whether the libraries can be part of a shared one. An archive without position-independent code cannot.
 include(CheckCXXSourceCompiles)
 function(tenure_links_shared result)
-  set(CMAKE_REQUIRED_FLAGS "-fPIC -std=c++20")
+  set(CMAKE_REQUIRED_FLAGS -fPIC)
   set(CMAKE_REQUIRED_LINK_OPTIONS -shared -Wl,--no-undefined)
   set(CMAKE_REQUIRED_LIBRARIES ${ARGN})
   get_target_property(CMAKE_REQUIRED_INCLUDES OpenSSL::SSL INTERFACE_INCLUDE_DIRECTORIES)
@@ -65,6 +65,7 @@ function(tenure_c_library target directory)
   set_target_properties(${target} PROPERTIES LINKER_LANGUAGE CXX OUTPUT_NAME tenure_c EXPORT_NAME c
     SOVERSION 1 VERSION 1.${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR} LIBRARY_OUTPUT_DIRECTORY ${directory} LINK_DEPENDS ${exported})
   target_link_libraries(${target} PRIVATE ${ARGN})
+  tenure_carry_libstdcxx(${target})
   # nodelete: its threads and its handlers for fork() outlive a dlclose().
   target_link_options(${target} PRIVATE
     "LINKER:--version-script=${exported},--no-undefined,--as-needed,--gc-sections,-z,nodelete")

@@ -50,6 +50,7 @@ tenure_program(tenure
   DEPS tenure_cli_flags tenure::all absl::synchronization nlohmann_json::nlohmann_json OpenSSL::Crypto
   INSTALL)
 tenure_program_code(tenure_program)
+tenure_carry_libstdcxx(tenure_program)
 if(TENURE_BUILD_PROMETHEUS)
   target_link_libraries(tenure_program PRIVATE tenure::prometheus)
 endif()

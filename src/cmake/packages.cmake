@@ -32,7 +32,8 @@ The package has a systemd service, which is off until you configure it.")
 
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_NAME libtenure-dev)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SECTION libdevel)
-set(CPACK_DEBIAN_DEVELOPMENT_DESCRIPTION "The C++ headers and libraries, with files for CMake and pkg-config.")
+set(CPACK_DEBIAN_DEVELOPMENT_DESCRIPTION "The C++ headers and libraries, with files for CMake and pkg-config.
+A program that uses them needs GCC 16.")
 set(needs libabsl-dev libssl-dev)
 if(TENURE_BUILD_GRPC)
   # Without the plugins of the last package, Debian's find_package(gRPC) is a fatal error, even with QUIET.

@@ -1,5 +1,4 @@
-# With TENURE_PRECOMPILE_HEADERS, Clang compiles the headers that nearly every layer includes only once. Other compilers
-# ignore the option: GCC 12 needs about as long to precompile the headers as it then saves.
+# With TENURE_PRECOMPILE_HEADERS, the headers that nearly every layer includes are compiled only once.
 #
 #   tenure_use_precompiled(<target>)
 #       The target's sources start with those headers. Without the option, it does nothing.
@@ -13,12 +12,12 @@ function(tenure_use_precompiled target)
   endif()
   target_precompile_headers(${target} REUSE_FROM tenure_precompiled)
   # The target needs the options that the headers were compiled with
-  # (https://cmake.org/cmake/help/v3.22/command/target_precompile_headers.html#reusing-precompile-headers).
+  # (https://cmake.org/cmake/help/v4.4/command/target_precompile_headers.html#reusing-precompile-headers).
   get_target_property(options tenure_precompiled COMPILE_OPTIONS)
   target_compile_options(${target} PRIVATE ${options})
 endfunction()
 
-if(NOT TENURE_PRECOMPILE_HEADERS OR NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+if(NOT TENURE_PRECOMPILE_HEADERS)
   return()
 endif()
 

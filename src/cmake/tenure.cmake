@@ -9,6 +9,8 @@
 #       Defines the macro TENURE_WITH_<PART> in the target's sources, for each of these parts that is built.
 #   tenure_program(<name> [SOURCES ...] [DEPS ...] [INSTALL])
 #       An executable, bin/<name> in the build tree, as target <name>_program.
+#   tenure_carry_libstdcxx(<target>)
+#       The program or shared library runs on a system with an older libstdc++.
 #   tenure_parts()
 #       Called once, after all layers. Defines the installed libraries and their install rules.
 #
@@ -40,28 +42,26 @@ endfunction()
 
 # Warnings and sanitizers, for everything that is compiled here.
 add_library(tenure_build_flags INTERFACE)
-target_compile_features(tenure_build_flags INTERFACE cxx_std_20)
+target_compile_features(tenure_build_flags INTERFACE cxx_std_23)
 target_compile_options(tenure_build_flags INTERFACE
   -Wall -Wextra -Wshadow -Wnon-virtual-dtor -Woverloaded-virtual
   # Options are passed with designated initialisers, which leave the other fields at their defaults.
   -Wno-missing-field-initializers
   $<$<BOOL:${TENURE_WARNINGS_AS_ERRORS}>:-Werror>
-  # GCC 12 falsely reports overlapping copies in std::string's operator+ (GCC bug 105651).
-  $<$<CXX_COMPILER_ID:GNU>:-Wno-restrict>
   $<$<CXX_COMPILER_ID:Clang>:-Wthread-safety>)
 # Newer versions of gRPC and Abseil deprecate functions that Debian 12's versions require.
 if(absl_VERSION VERSION_GREATER 20220623 OR gRPC_VERSION VERSION_GREATER_EQUAL 1.52)
   target_compile_options(tenure_build_flags INTERFACE -Wno-error=deprecated-declarations)
 endif()
-# Debian 12's Abseil includes <ciso646>, which has a #warning in the library of GCC 16.
+# Debian 12's Abseil includes <ciso646>, which has nothing but a #warning. The public headers silence that, but a file may
+# include Abseil first. So Tenure's users get that header's include guard, which leaves their own #warning lines on.
 if(absl_VERSION VERSION_EQUAL 20220623)
   target_compile_options(tenure_build_flags INTERFACE -Wno-cpp)
+  set(tenure_quiet_abseil -D_GLIBCXX_CISO646)
 endif()
 if(TENURE_SANITIZE STREQUAL "address")
   target_compile_options(tenure_build_flags INTERFACE
     -fsanitize=address,undefined -fno-sanitize-recover=all
-    # With this check, Clang 14 cannot compile an inline coroutine.
-    $<$<CXX_COMPILER_ID:Clang>:-fno-sanitize=function>
     # In unoptimised tests, these checks double the code. The address sanitizer finds most of their faults too.
     $<$<BOOL:$<TARGET_PROPERTY:TENURE_TEST_CODE>>:-fno-sanitize=alignment,null,object-size,pointer-overflow,vptr>
     # Instrumented code confuses GCC's flow analysis.
@@ -93,35 +93,23 @@ function(tenure_program_code target)
   tenure_use_precompiled(${target})
 endfunction()
 
-if(TENURE_TEST_COMPILER AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT TENURE_SANITIZE)
-  # Clang must use the standard library of this GCC, because the ABI of C++20's types differs between versions.
-  execute_process(COMMAND ${CMAKE_CXX_COMPILER} -print-libgcc-file-name OUTPUT_VARIABLE tenure_libgcc)
-  cmake_path(GET tenure_libgcc PARENT_PATH tenure_gcc_directory)
-  find_program(TENURE_TEST_COMPILER_PATH NAMES ${TENURE_TEST_COMPILER})
-  execute_process(COMMAND ${TENURE_TEST_COMPILER_PATH} --gcc-install-dir=${tenure_gcc_directory} -E -x c++ /dev/null
-    RESULT_VARIABLE tenure_clang_status OUTPUT_QUIET ERROR_QUIET)
-  if(tenure_clang_status EQUAL 0)
-    set(tenure_test_launcher
-      ${CMAKE_CURRENT_LIST_DIR}/with_clang.sh ${TENURE_TEST_COMPILER_PATH} ${tenure_gcc_directory} env)
-    if(TENURE_CCACHE)
-      list(TRANSFORM tenure_test_launcher REPLACE "^env$" ${TENURE_CCACHE})
-    endif()
+# Debian's Abseil and gRPC still load the system's libstdc++. The target's copy exports nothing, so each of the two calls only
+# its own functions. libgcc stays shared, because an exception that passes both needs one unwinder.
+function(tenure_carry_libstdcxx target)
+  get_target_property(type ${target} TYPE)
+  # A program and Tenure's shared libraries must wait for atomics through the same copy.
+  if(NOT TENURE_STATIC_LIBSTDCXX OR TENURE_SANITIZE OR (BUILD_SHARED_LIBS AND type STREQUAL "EXECUTABLE"))
+    return()
   endif()
-endif()
+  target_link_options(${target} PRIVATE -static-libstdc++ "LINKER:--exclude-libs,libstdc++.a")
+endfunction()
 
-# For code that is not installed, such as tests and tools. It gets TENURE_TEST_OPTIONS and TENURE_TEST_COMPILER.
+# For code that is not installed, such as tests and tools. It gets TENURE_TEST_OPTIONS.
 function(tenure_test_code target)
   set_target_properties(${target} PROPERTIES CXX_EXTENSIONS OFF TENURE_TEST_CODE ON)
   # GoogleTest's macros put __FILE__ into the object. Without the tree's path in it, ccache shares the object between trees.
   target_compile_options(${target} PRIVATE ${TENURE_TEST_OPTIONS} "-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=")
   tenure_use_precompiled(${target})
-  if(tenure_test_launcher)
-    set_target_properties(${target} PROPERTIES CXX_COMPILER_LAUNCHER "${tenure_test_launcher}")
-    # Clang 22 takes std::stable_sort of GCC 12's library for the use of a deprecated function.
-    if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
-      target_compile_options(${target} PRIVATE -Wno-deprecated-declarations)
-    endif()
-  endif()
 endfunction()
 
 function(tenure_layer name)
@@ -162,7 +150,7 @@ function(tenure_layer name)
     target_compile_options(${target} PRIVATE -O0)
   endif()
   tenure_use_precompiled(${target})
-  target_compile_features(${target} PUBLIC cxx_std_20)
+  target_compile_features(${target} PUBLIC cxx_std_23)
   target_include_directories(${target} PUBLIC ${PROJECT_SOURCE_DIR}/include
     ${PROJECT_SOURCE_DIR}/src)
   target_link_libraries(${target} PUBLIC ${LAYER_DEPS})
@@ -188,8 +176,9 @@ function(_tenure_collect part sources outside)
   set(${outside} ${libraries} PARENT_SCOPE)
 endfunction()
 
-# Writes and installs the file of a package for pkg-config.
+# Writes and installs the file of a package for pkg-config. Further arguments are options for the compiler.
 function(tenure_install_pc TENURE_PC_NAME TENURE_PC_DESCRIPTION requires TENURE_PC_LIBS component)
+  list(JOIN ARGN " " TENURE_PC_CFLAGS)
   list(JOIN requires " " TENURE_PC_REQUIRES)
   if(IS_ABSOLUTE "${CMAKE_INSTALL_LIBDIR}")
     set(TENURE_PC_PREFIX ${CMAKE_INSTALL_PREFIX})
@@ -295,10 +284,15 @@ function(_tenure_part part)
     set(libs "")
   endif()
   set_target_properties(${target} PROPERTIES EXPORT_NAME ${part})
-  target_compile_features(${target} ${scope} cxx_std_20)
+  target_compile_features(${target} ${scope} cxx_std_20)  # enough for the public headers
   target_include_directories(${target} ${scope}
     $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>
     $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
+  set(options)
+  if(part STREQUAL "tenure")
+    set(options ${tenure_quiet_abseil})
+  endif()
+  target_compile_options(${target} INTERFACE ${options})
   add_library(tenure::${part} ALIAS ${target})
 
   # External libraries that public headers use (Abseil, prometheus-cpp) are linked PUBLIC, the others PRIVATE.
@@ -366,7 +360,7 @@ function(_tenure_part part)
   endif()
   install(CODE "set(tenure_needed [[${needed}]])" ALL_COMPONENTS)
   install(CODE [[if(EXISTS "${tenure_needed}")]] ALL_COMPONENTS)
-  tenure_install_pc(${package} "${PART_DESCRIPTION}" "${requires}" "${libs}" development)
+  tenure_install_pc(${package} "${PART_DESCRIPTION}" "${requires}" "${libs}" development ${options})
   install(TARGETS ${target} EXPORT tenure-${part}
     ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT development
     LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT development)
@@ -419,7 +413,7 @@ function(tenure_parts)
     COMPATIBILITY SameMajorVersion)
   install(FILES ${PROJECT_BINARY_DIR}/package/tenureConfig.cmake
     ${PROJECT_BINARY_DIR}/package/tenureConfigVersion.cmake ${PROJECT_SOURCE_DIR}/src/cmake/nghttp2.cmake
-    ${PROJECT_SOURCE_DIR}/src/cmake/libevent.cmake
+    ${PROJECT_SOURCE_DIR}/src/cmake/libevent.cmake ${PROJECT_SOURCE_DIR}/src/cmake/least_compiler.cmake
     DESTINATION ${CMAKE_INSTALL_LIBDIR}/cmake/tenure COMPONENT development)
 endfunction()
 

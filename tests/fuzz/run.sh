@@ -13,10 +13,8 @@ case ${1:-} in
 esac
 
 tests/build.sh asan tenure_fuzz || exit 1
-fuzz=(build/asan/bin/tenure_fuzz)
-# Turns address randomisation off. On recent kernels, it keeps Clang 14's sanitizers from mapping their shadow memory.
-if setarch "$(uname -m)" -R true 2>/dev/null; then fuzz=(setarch "$(uname -m)" -R "${fuzz[@]}"); fi
-mapfile -t targets < <(env -u TENURE_FUZZ "${fuzz[@]}")
+fuzz=build/asan/bin/tenure_fuzz
+mapfile -t targets < <(env -u TENURE_FUZZ $fuzz)
 [ ${#targets[@]} -gt 0 ] || exit 1
 
 scratch=$(mktemp -d)
@@ -47,13 +45,13 @@ run_fuzzer() {
     budget=(-seed=1 "-runs=$runs")
   fi
   mkdir -p "$corpus" build/fuzz
-  if TENURE_FUZZ=$target "${fuzz[@]}" "${budget[@]}" -max_len=4096 -timeout=20 -rss_limit_mb=2048 -verbosity=0 \
+  if TENURE_FUZZ=$target $fuzz "${budget[@]}" -max_len=4096 -timeout=20 -rss_limit_mb=2048 -verbosity=0 \
       "-artifact_prefix=build/fuzz/$target-" "$corpus" >"$scratch/$target.log" 2>&1; then
     touch "$scratch/$target.passed"
     echo "ok      $target"
   else
     cat "$scratch/$target.log"
-    echo "FAILED: $target; to repeat: TENURE_FUZZ=$target ${fuzz[*]} FILE, with the FILE named above"
+    echo "FAILED: $target; to repeat: TENURE_FUZZ=$target $fuzz FILE, with the FILE named above"
   fi
 }
 for target in "${targets[@]}"; do

@@ -19,5 +19,4 @@ if(TARGET tenure_k8s_curl)
     COMMAND bash with_libcurl.sh ${PROJECT_SOURCE_DIR}/build/tools/old_curl/lib/libcurl.so.4 $<TARGET_FILE:leases_test>
       --gtest_filter=Curl*:*Host*:*File*)
 endif()
-tenure_script_test(platform_scripts.containerfile
-  COMMAND bash containerfile_test.sh ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}/bin DEPS tenure_program replica_program SLOW)
+tenure_script_test(platform_scripts.containerfile COMMAND bash containerfile_test.sh ${PROJECT_SOURCE_DIR} SLOW)

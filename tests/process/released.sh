@@ -33,7 +33,7 @@ build_program() {  # SOURCE...: the program gets the name of the first
   local source
   for source in "$@"; do
     # shellcheck disable=SC2046
-    ccache g++ -std=c++20 -Wno-cpp -I. -c "$source" -o "$source.o" $(pkg-config --cflags tenure-all tenure-testing)
+    ccache g++ -std=c++20 -I. -c "$source" -o "$source.o" $(pkg-config --cflags tenure-all tenure-testing)
   done
   # shellcheck disable=SC2046
   g++ -fuse-ld=mold "${@/%/.o}" -o "$(basename "$1" .cc)" $(pkg-config --libs tenure-all tenure-testing)

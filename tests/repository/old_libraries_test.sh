@@ -35,7 +35,7 @@ refused "needs libevent 2.1.8" configure "-DTENURE_BUILD_HTTP_INCLUDE_DIR=$scrat
 echo "Checking the versions that packages report"
 mkdir "$scratch/project"
 cat >"$scratch/project/CMakeLists.txt" <<END
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(versions NONE)
 add_library(absl::any_invocable INTERFACE IMPORTED)
 include("$root/src/cmake/least_versions.cmake")

@@ -9,9 +9,10 @@ mkdir -p tests/repository build/trial build/release/bin
 cp "$root"/tests/{run,cases}.sh tests
 cp "$root/tests/repository/report.awk" tests/repository
 for script in setup build; do install /dev/stdin tests/$script.sh <<<'#!/bin/sh'; done
-for label in clock cpu slow-clock slow-cpu; do
-  echo "add_test($label sh -c \"cd $scratch; echo $label >>ran; test ! -e fails_$label\")"
-  echo "set_tests_properties($label PROPERTIES LABELS $label)"
+for label in {main,further,slow}-{clock,cpu}; do
+  name=${label#main-}
+  echo "add_test($name sh -c \"cd $scratch; echo $name >>ran; test ! -e fails_$name\")"
+  echo "set_tests_properties($name PROPERTIES LABELS $label)"
 done >build/trial/CTestTestfile.cmake
 
 expect() {  # STATUS TESTS COMMAND...
@@ -23,8 +24,9 @@ expect() {  # STATUS TESTS COMMAND...
 
 echo "The tests that compute run first"
 expect 0 "cpu clock" tests/run.sh
+expect 0 "further-cpu further-clock" tests/run.sh --further
 expect 0 "slow-cpu slow-clock" tests/run.sh --slow
-expect 0 "cpu slow-clock" tests/run.sh --all -- -E '^(clock|slow-cpu)$'
+expect 0 "cpu slow-clock" tests/run.sh --all -- -E '^(clock|further-.*|slow-cpu)$'
 expect 0 cpu tests/run.sh -- -LE clock
 expect 1 "" tests/run.sh -- -R none
 

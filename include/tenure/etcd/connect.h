@@ -3,6 +3,8 @@
 #ifndef TENURE_ETCD_CONNECT_H_
 #define TENURE_ETCD_CONNECT_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <string>
 #include <vector>
 

@@ -4,6 +4,8 @@
 #ifndef TENURE_GRPC_CONNECT_H_
 #define TENURE_GRPC_CONNECT_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <string>
 #include <vector>
 

@@ -18,6 +18,8 @@
 #ifndef TENURE_GRPC_IDEMPOTENT_HANDLER_H_
 #define TENURE_GRPC_IDEMPOTENT_HANDLER_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <grpcpp/server_context.h>
 #include <grpcpp/support/server_callback.h>
 #include <grpcpp/support/status.h>

@@ -4,6 +4,8 @@
 #ifndef TENURE_GRPC_NAMESPACE_H_
 #define TENURE_GRPC_NAMESPACE_H_
 
+#include "tenure/internal/toolchain.h"
+
 namespace tenure::over_grpc {}
 namespace grpc {
 using namespace ::tenure::over_grpc;

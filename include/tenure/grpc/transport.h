@@ -14,6 +14,8 @@
 #ifndef TENURE_GRPC_TRANSPORT_H_
 #define TENURE_GRPC_TRANSPORT_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <cstddef>
 #include <memory>
 #include <string>

@@ -4,6 +4,8 @@
 #ifndef TENURE_GRPC_TYPES_H_
 #define TENURE_GRPC_TYPES_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <grpcpp/support/status.h>
 
 #include <functional>

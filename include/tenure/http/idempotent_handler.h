@@ -4,6 +4,8 @@
 #ifndef TENURE_HTTP_IDEMPOTENT_HANDLER_H_
 #define TENURE_HTTP_IDEMPOTENT_HANDLER_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <optional>
 #include <utility>
 

@@ -3,6 +3,8 @@
 #ifndef TENURE_HTTP_TYPES_H_
 #define TENURE_HTTP_TYPES_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <cstddef>
 #include <functional>
 #include <optional>

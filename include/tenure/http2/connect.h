@@ -3,6 +3,8 @@
 #ifndef TENURE_HTTP2_CONNECT_H_
 #define TENURE_HTTP2_CONNECT_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <string>
 #include <vector>
 

@@ -1,6 +1,7 @@
 // Each part includes this before its sources, and end.inc after them.
-#if __cplusplus < 202002L
-#error "Tenure's sources need C++20: compile this file with -std=c++20"
+#include "tenure/internal/toolchain.h"
+#if __cplusplus < 202302L
+#error "Tenure's sources need C++23: compile this file with -std=c++23"
 #endif
 #ifndef __cpp_exceptions
 #error "Tenure catches the exceptions of your callbacks: compile this file with -fexceptions"
@@ -20,6 +21,4 @@
 #ifndef __clang__
 // GCC takes each included source for a header.
 #pragma GCC diagnostic ignored "-Wsubobject-linkage"
-// GCC 12 falsely reports overlapping copies in std::string's operator+ (GCC bug 105651).
-#pragma GCC diagnostic ignored "-Wrestrict"
 #endif

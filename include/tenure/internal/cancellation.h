@@ -3,6 +3,8 @@
 #ifndef TENURE_INTERNAL_CANCELLATION_H_
 #define TENURE_INTERNAL_CANCELLATION_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <atomic>
 #include <memory>
 #include <optional>

@@ -3,6 +3,8 @@
 #ifndef TENURE_INTERNAL_DATABASE_KEYS_H_
 #define TENURE_INTERNAL_DATABASE_KEYS_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <concepts>
 #include <functional>
 #include <optional>

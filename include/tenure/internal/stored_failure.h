@@ -3,6 +3,8 @@
 #ifndef TENURE_INTERNAL_STORED_FAILURE_H_
 #define TENURE_INTERNAL_STORED_FAILURE_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <cstddef>
 #include <string>
 

@@ -3,6 +3,8 @@
 #ifndef TENURE_INTERNAL_UNDER_LOCK_H_
 #define TENURE_INTERNAL_UNDER_LOCK_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <type_traits>
 #include <utility>
 

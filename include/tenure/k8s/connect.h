@@ -4,6 +4,8 @@
 #ifndef TENURE_K8S_CONNECT_H_
 #define TENURE_K8S_CONNECT_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <string>
 
 #include "absl/status/statusor.h"

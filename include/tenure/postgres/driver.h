@@ -5,6 +5,8 @@
 #ifndef TENURE_POSTGRES_DRIVER_H_
 #define TENURE_POSTGRES_DRIVER_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <optional>
 #include <string>
 #include <utility>

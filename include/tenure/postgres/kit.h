@@ -3,6 +3,8 @@
 #ifndef TENURE_POSTGRES_KIT_H_
 #define TENURE_POSTGRES_KIT_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <libpq-fe.h>
 
 #include <memory>

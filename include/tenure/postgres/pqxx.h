@@ -3,6 +3,8 @@
 #ifndef TENURE_POSTGRES_PQXX_H_
 #define TENURE_POSTGRES_PQXX_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <optional>
 #include <pqxx/pqxx>
 #include <string>

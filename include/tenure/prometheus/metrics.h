@@ -4,6 +4,8 @@
 #ifndef TENURE_PROMETHEUS_METRICS_H_
 #define TENURE_PROMETHEUS_METRICS_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <prometheus/registry.h>
 
 #include <map>

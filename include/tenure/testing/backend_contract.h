@@ -10,6 +10,8 @@
 #ifndef TENURE_TESTING_BACKEND_CONTRACT_H_
 #define TENURE_TESTING_BACKEND_CONTRACT_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <cstdint>
 #include <functional>
 #include <memory>

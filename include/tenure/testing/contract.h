@@ -4,6 +4,8 @@
 #ifndef TENURE_TESTING_CONTRACT_H_
 #define TENURE_TESTING_CONTRACT_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <string>
 
 #include "absl/status/status.h"

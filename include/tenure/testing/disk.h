@@ -4,6 +4,8 @@
 #ifndef TENURE_TESTING_DISK_H_
 #define TENURE_TESTING_DISK_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <cstddef>
 #include <memory>
 

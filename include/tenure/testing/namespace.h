@@ -4,6 +4,8 @@
 #ifndef TENURE_TESTING_NAMESPACE_H_
 #define TENURE_TESTING_NAMESPACE_H_
 
+#include "tenure/internal/toolchain.h"
+
 namespace tenure::for_testing {}
 namespace testing {
 using namespace ::tenure::for_testing;

@@ -18,6 +18,8 @@
 #ifndef TENURE_TESTING_STORAGE_CONTRACT_H_
 #define TENURE_TESTING_STORAGE_CONTRACT_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <functional>
 #include <memory>
 #include <string>

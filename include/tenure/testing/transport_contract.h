@@ -13,6 +13,8 @@
 #ifndef TENURE_TESTING_TRANSPORT_CONTRACT_H_
 #define TENURE_TESTING_TRANSPORT_CONTRACT_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <cstddef>
 #include <functional>
 #include <memory>

@@ -32,6 +32,8 @@
 #ifndef TENURE_TESTING_WORLD_H_
 #define TENURE_TESTING_WORLD_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <cstdint>
 #include <memory>
 #include <optional>

@@ -1,5 +1,5 @@
 # What pyproject.toml builds: the C library, and the program without gRPC.
-cmake_minimum_required(VERSION 3.22...4.4)
+cmake_minimum_required(VERSION 4.4)
 project(tenure_wheel CXX)
 
 set(source ${CMAKE_CURRENT_SOURCE_DIR}/source)  # in a source distribution

@@ -1,12 +1,12 @@
 # A user's project. With OWN_LIBRARIES, its C++17 program has another Abseil and BoringSSL.
-cmake_minimum_required(VERSION 3.16)
+cmake_minimum_required(VERSION 3.21)
 project(counters C CXX)
 find_package(tenure-c 0.3 CONFIG REQUIRED)
 add_compile_options(-Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror)
 
 add_executable(count_c count.c)
 add_executable(count_cxx17 count.cc)
-set_target_properties(count_c count_cxx17 PROPERTIES C_STANDARD 99 C_EXTENSIONS OFF CXX_STANDARD 17 CXX_EXTENSIONS OFF)
+set_target_properties(count_c count_cxx17 PROPERTIES C_STANDARD 23 C_EXTENSIONS OFF CXX_STANDARD 17 CXX_EXTENSIONS OFF)
 target_compile_options(count_cxx17 PRIVATE -fno-exceptions)
 target_link_libraries(count_c PRIVATE tenure::c)
 if(OWN_LIBRARIES)

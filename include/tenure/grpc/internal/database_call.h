@@ -6,6 +6,8 @@
 #ifndef TENURE_GRPC_INTERNAL_DATABASE_CALL_H_
 #define TENURE_GRPC_INTERNAL_DATABASE_CALL_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <grpcpp/server_context.h>
 #include <grpcpp/support/status.h>
 

@@ -3,6 +3,8 @@
 #ifndef TENURE_GRPC_INTERNAL_IDEMPOTENT_CALL_H_
 #define TENURE_GRPC_INTERNAL_IDEMPOTENT_CALL_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <google/protobuf/io/coded_stream.h>
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 #include <google/protobuf/message_lite.h>

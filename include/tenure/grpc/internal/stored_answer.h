@@ -16,6 +16,8 @@
 #ifndef TENURE_GRPC_INTERNAL_STORED_ANSWER_H_
 #define TENURE_GRPC_INTERNAL_STORED_ANSWER_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <google/protobuf/io/coded_stream.h>
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 

@@ -4,6 +4,8 @@
 #ifndef TENURE_GRPC_INTERNAL_TRAILING_METADATA_H_
 #define TENURE_GRPC_INTERNAL_TRAILING_METADATA_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <grpcpp/server_context.h>
 
 #include "tenure/grpc/internal/stored_answer.h"

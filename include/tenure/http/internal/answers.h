@@ -4,6 +4,8 @@
 #ifndef TENURE_HTTP_INTERNAL_ANSWERS_H_
 #define TENURE_HTTP_INTERNAL_ANSWERS_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <algorithm>
 #include <cstddef>
 #include <string>

@@ -4,6 +4,8 @@
 #ifndef TENURE_HTTP_INTERNAL_EXCHANGE_H_
 #define TENURE_HTTP_INTERNAL_EXCHANGE_H_
 
+#include "tenure/internal/toolchain.h"
+
 #include <optional>
 #include <string>
 #include <utility>

@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.22...4.4)
+cmake_minimum_required(VERSION 4.4)
 project(tenure_test_package LANGUAGES CXX)
 
 find_package(tenure CONFIG REQUIRED COMPONENTS all testing ${OPTIONAL_PARTS})
