@@ -32,8 +32,8 @@ jobs:
       - uses: actions/checkout@v7
         with:
           fetch-depth: 0  # `compat` builds the last release
-      - if: matrix.name != 'always'
-        uses: mamba-org/setup-micromamba@v3
+      - uses: mamba-org/setup-micromamba@v3
+      - run: tests/toolchain.sh
       # A check without a cache of its own begins with that of `main`, which has the optimised library.
       - id: cache
         uses: actions/cache/restore@v6

@@ -68,7 +68,7 @@ done
 if [ "$build" != --build ]; then
   printf -v 'commands[build_step]' 'cmake --install %q --prefix tenure\n' "$build"
   CXX=$(sed -n 's/^CMAKE_CXX_COMPILER:[A-Z]*=//p' "$build/CMakeCache.txt")
-  export CXX
+  export CXX CXXFLAGS='-Wall -Wextra -Werror'
 fi
 
 # Each block's standard output goes to a file of its own. Prompts, echoed input and errors go to the terminal.
@@ -124,6 +124,7 @@ for i in "${!commands[@]}"; do
     fail $'the page shows\n'"${expected[i]}"$'\nbut the output is\n'"$output"
 done
 [ -e "$scratch/finished" ] || fail "a command failed"
+! grep -E 'CMake (Deprecation )?Warning' "$scratch/terminal" || fail "CMake has warned"
 [ -z "$(survivors)" ] || fail "processes still run: $(survivors)"
 
 [ "${values[old]}" != "${values[new]}" ] || fail "no other replica took over"

@@ -1,8 +1,6 @@
 #!/bin/bash
 # Tests a project that embeds Tenure's sources with FetchContent. Builds the library there, and runs programs.
 #
-# Uses Clang if it is installed, because Clang takes half as long. The main build already covers GCC.
-#
 #   tests/package/embedding.sh [BUILD_DIR]        default: build/release; decides whether gRPC is tested
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
@@ -10,7 +8,6 @@ build=${1:-$here/../../build/release}
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 . "$here/common.sh"
-compiler=$(command -v clang++ || echo "$compiler")
 
 # ccache sees the same commands in all builds below, so their common files are compiled once.
 export CCACHE_BASEDIR=$scratch CCACHE_NOHASHDIR=1
@@ -89,7 +86,8 @@ quietly ninja -C "$scratch/shared" core
 "$scratch/shared/core"
 library=$(find "$scratch/shared" -name libtenure.so)
 [ -n "$library" ] || fail "BUILD_SHARED_LIBS=ON makes no libtenure.so"
-if nm -DC --defined-only "$library" | grep -v 'tenure::'; then
+# The names stay mangled, because Debian 12's nm cannot demangle a requires clause.
+if nm -D --defined-only "$library" | grep -v 6tenure; then
   fail "libtenure.so exports the symbols above, which are not Tenure's"
 fi
 echo "Embedding the sources works"

@@ -28,12 +28,13 @@ if find "$prefix/include" -name '*.pb.h' | grep .; then
   fail "generated headers were installed: the schema is internal"
 fi
 
+strict='-Wall -Wextra -Werror'
 consume() {  # name, extra cmake arguments...
   local name=$1
   shift
-  quietly cmake -S "$here/consumer" -B "$scratch/$name" -G Ninja "-DCMAKE_PREFIX_PATH=$prefix" \
+  quietly cmake -S "$here/consumer" -B "$scratch/$name" -G Ninja -Werror=dev -Werror=deprecated "-DCMAKE_PREFIX_PATH=$prefix" \
     "-DCMAKE_CXX_COMPILER=$compiler" "-DCMAKE_CXX_COMPILER_LAUNCHER=$launcher" \
-    "-DCMAKE_EXE_LINKER_FLAGS=$fast_link" "$@"
+    "-DCMAKE_CXX_FLAGS=$strict" "-DCMAKE_EXE_LINKER_FLAGS=$fast_link" "$@"
   quietly cmake --build "$scratch/$name"
 }
 
@@ -51,7 +52,7 @@ if member_code "$scratch/core/local" >/dev/null; then fail "a program that only 
 echo "find_package, twice, and beside a project's own gRPC"
 configure() {  # name, the lines after project()
   mkdir "$scratch/$1"
-  printf 'cmake_minimum_required(VERSION 3.22)\nproject(app CXX)\n%s\n' "$2" >"$scratch/$1/CMakeLists.txt"
+  printf 'cmake_minimum_required(VERSION 4.4)\nproject(app CXX)\n%s\n' "$2" >"$scratch/$1/CMakeLists.txt"
   quietly cmake -S "$scratch/$1" -B "$scratch/$1/build" "-DCMAKE_PREFIX_PATH=$prefix" "-DCMAKE_CXX_COMPILER=$compiler"
 }
 configure twice 'function(add_service)
@@ -59,11 +60,7 @@ configure twice 'function(add_service)
 endfunction()
 add_service()
 add_service()'
-configure old_policies 'if(CMAKE_VERSION VERSION_LESS 4)
-  cmake_policy(VERSION 3.1)
-else()
-  cmake_policy(VERSION 3.5)  # the oldest that CMake 4 has
-endif()
+configure old_policies 'cmake_policy(VERSION 3.5)  # the oldest that CMake 4 has
 find_package(tenure CONFIG REQUIRED COMPONENTS testing)'
 if [ "$grpc" = ON ] && [ "$etcd" = ON ]; then
   configure more_later 'function(add_service)
@@ -78,6 +75,17 @@ foreach(name c-ares::cares gRPC::grpc++ protobuf::libprotobuf prometheus-cpp::co
   add_library(${name} ALIAS own)
 endforeach()
 find_package(tenure CONFIG REQUIRED COMPONENTS testing)'
+
+echo "find_package, with Debian's own compiler and CMake"
+refused() {  # MESSAGE CMAKE COMPILER
+  rm -rf "$scratch/old"
+  mkdir "$scratch/old"
+  printf 'cmake_minimum_required(VERSION 3.22)\nproject(app CXX)\nfind_package(tenure CONFIG REQUIRED)\n' >"$scratch/old/CMakeLists.txt"
+  ! "$2" -S "$scratch/old" -B "$scratch/old/build" "-DCMAKE_PREFIX_PATH=$prefix" "-DCMAKE_CXX_COMPILER=$3" >"$scratch/log" 2>&1 &&
+    grep -q "$1" "$scratch/log" || { cat "$scratch/log"; fail "no error '$1'"; }
+}
+refused 'Tenure needs GCC 16' cmake /usr/bin/g++
+refused 'Tenure needs CMake 4.4' /usr/bin/cmake "$compiler"
 
 if [ "$http2" = ON ]; then
   echo "find_package, a member and a client on tenure::http2"
@@ -134,7 +142,7 @@ ln -s "$here/../../examples" "$scratch/clone"
 run_block() (
   cd "$scratch/clone"
   commands=$(block "$1")
-  quietly env TMPDIR="$scratch" CMAKE_PREFIX_PATH="$prefix" CMAKE_GENERATOR=Ninja CXX="$compiler" \
+  quietly env TMPDIR="$scratch" CMAKE_PREFIX_PATH="$prefix" CMAKE_GENERATOR=Ninja CXX="$compiler" CXXFLAGS="$strict" \
     CMAKE_CXX_COMPILER_LAUNCHER="$launcher" LDFLAGS="$fast_link" sh -ec "$commands"
 )
 
@@ -185,7 +193,7 @@ compile() {  # package, source, program
   local flags
   # pkg-config escapes the space in the path for a shell.
   flags=$(pkg-config --cflags "$1")
-  quietly sh -c "$launcher '$compiler' -std=c++20 -c '$here/consumer/$2' $flags -o '$scratch/$3.o'"
+  quietly sh -c "$launcher '$compiler' -std=c++20 $strict -c '$here/consumer/$2' $flags -o '$scratch/$3.o'"
   quietly sh -c "'$compiler' $fast_link '$scratch/$3.o' $(pkg-config --libs "$1") -o '$scratch/$3'"
 }
 compile tenure core.cc pkg_core

@@ -13,10 +13,10 @@ data=$(mktemp -d)
 trap 'rm -rf "$data"' EXIT
 host=127.$((RANDOM % 250 + 1)).$((RANDOM % 250)).1
 for cluster in memory: "a=$host:17401,b=$host:17402,c=$host:17403"; do
-  TENURE_CLUSTER=$cluster setarch -R $program "$data" none
+  TENURE_CLUSTER=$cluster $program "$data" none
 done
 for race in counter status callback; do
-  grep -q 'ThreadSanitizer: data race' <(TENURE_CLUSTER=memory: setarch -R $program "$data" $race 2>&1) ||
+  grep -q 'ThreadSanitizer: data race' <(TENURE_CLUSTER=memory: $program "$data" $race 2>&1) ||
     { echo "the race '$race' is hidden"; exit 1; }
 done
 echo "The recipe for the thread sanitizer works"

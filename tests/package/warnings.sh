@@ -10,10 +10,9 @@ trap 'rm -rf "$scratch"' EXIT
   cat tests/package/consumer/options.cc
 } >"$scratch/all.cc"
 failed=0
-for compiler in g++ clang++; do
-  for standard in c++20 c++2b; do
-    # -Wno-cpp is for Debian 12's Abseil: see src/cmake/tenure.cmake.
-    "$compiler" -std=$standard -fsyntax-only -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Wno-cpp -Werror -Iinclude \
+for compiler in g++ "clang++-22 --gcc-install-dir=$(dirname "$(g++ -print-libgcc-file-name)")"; do
+  for standard in c++20 c++23; do
+    $compiler -std=$standard -fsyntax-only -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror -Iinclude \
       -isystem "$(pkg-config --variable=includedir libpq)" "$scratch/all.cc" || failed=1
   done
 done

@@ -30,15 +30,13 @@ run_three_with_disks() {
   [ -s data-a/tenure.db ] || fail "the service has stored nothing"
 }
 
-# The pages' lines run as they are, but through these scripts. -Wno-cpp is for Debian 12's Abseil: see src/cmake/tenure.cmake.
-for compiler in c++ clang++; do
-  printf '#!/bin/sh\nexec /usr/bin/time -a -o %s -f "%%M KiB, %%e s: %%C" %s -Wall -Wextra -Wno-cpp -Werror "$@"\n' \
-    "$scratch/costs" "$(command -v $compiler)" >bin/$compiler
-done
+# The pages' lines run as they are, but through this script.
+printf '#!/bin/sh\nexec /usr/bin/time -a -o %s -f "%%M KiB, %%e s: %%C" %s -Wall -Wextra -Werror "$@"\n' \
+  "$scratch/costs" "$(command -v c++)" >bin/c++
 chmod +x bin/*
 PATH=$scratch/bin:$PATH
 
-echo "--- the first lock, with Clang"
+echo "--- the first lock"
 cd tenure
 run_block readme_build_core >output
 expect_tokens 1
@@ -46,20 +44,20 @@ expect_error tenure/impl/http2.h env TENURE_CLUSTER=a=127.0.0.1:7401 TENURE_ID=a
 run_block readme_build_cluster >output
 expect_tokens 3
 expect_error -DTENURE_WITH_SQLITE env TENURE_CLUSTER=$three TENURE_ID=a TENURE_DATA="$PWD/data" build/first_lock
-expect_error -DTENURE_WITH_GRPC clang++ -std=c++20 -Iinclude -Isrc -M -x c++ include/tenure/impl/grpc.h
-expect_error '-iquote tenure/src' clang++ -std=c++20 -Iinclude -M -x c++ include/tenure/impl/core.h
-expect_error -std=c++20 clang++ -std=c++17 -Iinclude -M examples/first_lock.cc
-expect_error -fexceptions clang++ -std=c++20 -Iinclude -Isrc -fno-exceptions -M -x c++ include/tenure/impl/core.h
-expect_error -fno-fast-math clang++ -std=c++20 -Iinclude -Isrc -ffast-math -M -x c++ include/tenure/impl/core.h
+expect_error -DTENURE_WITH_GRPC c++ -std=c++23 -Iinclude -Isrc -M -x c++ include/tenure/impl/grpc.h
+expect_error '-iquote tenure/src' c++ -std=c++23 -Iinclude -M -x c++ include/tenure/impl/core.h
+expect_error -std=c++23 c++ -std=gnu++20 -Iinclude -Isrc -M -x c++ include/tenure/impl/core.h
+expect_error -fexceptions c++ -std=c++23 -Iinclude -Isrc -fno-exceptions -M -x c++ include/tenure/impl/core.h
+expect_error -fno-fast-math c++ -std=c++23 -Iinclude -Isrc -ffast-math -M -x c++ include/tenure/impl/core.h
 cd ..
 
-echo "--- The manual's steps, with GCC"
+echo "--- The manual's steps"
 cp tenure/examples/first_lock.cc main.cc
 run_block parts_write_files parts_compile parts_link_service
 run_three_with_disks
 
-echo "--- All parts in an archive, with GCC"
-all_parts=(-std=c++20 -Itenure/include -iquote tenure/src -DTENURE_WITH_{GRPC,HTTP2,SQLITE,ETCD,K8S})
+echo "--- All parts in an archive"
+all_parts=(-std=c++23 -Itenure/include -iquote tenure/src -DTENURE_WITH_{GRPC,HTTP2,SQLITE,ETCD,K8S})
 for header in tenure/include/tenure/impl/*.h; do
   echo "#include \"${header#tenure/include/}\"" >"tenure_$(basename "$header" .h).cc"
 done
@@ -76,6 +74,6 @@ TENURE_TRANSPORT=http2 run_three_with_disks
 grep KiB costs | sed -E 's/ -[^ ]+//g'
 awk '$2 == "KiB," && $1 > 2.5 * 1024 * 1024 { exit 1 }' costs || fail "a part needs more than 2.5 GiB"
 
-echo "--- All parts in one file, with Clang"
+echo "--- All parts in one file"
 cat tenure_*.cc main.cc >one_file.cc
-clang++ "${all_parts[@]}" -fsyntax-only one_file.cc
+c++ "${all_parts[@]}" -fsyntax-only one_file.cc

@@ -8,6 +8,7 @@ from conan.errors import ConanInvalidConfiguration
 from conan.tools.build import check_min_cppstd
 from conan.tools.cmake import CMake, CMakeDeps, CMakeToolchain, cmake_layout
 from conan.tools.files import copy, load, rmdir
+from conan.tools.scm import Version
 
 required_conan_version = ">=2.1"
 
@@ -82,10 +83,16 @@ class TenureRecipe(ConanFile):
             self.requires("cli11/[>=2.1 <3]", visible=False)
             self.requires("nlohmann_json/[>=3.11 <4]", visible=False)
 
+    def build_requirements(self):
+        self.tool_requires("cmake/[>=4.4]")
+
     def validate(self):
         if self.settings.os != "Linux":
             raise ConanInvalidConfiguration("Tenure runs only on Linux")
-        check_min_cppstd(self, 20)
+        least = {"gcc": 16, "clang": 22}.get(str(self.settings.compiler))
+        if least is None or Version(self.settings.compiler.version) < least:
+            raise ConanInvalidConfiguration("Tenure needs GCC 16, or Clang 22 with the standard library of GCC 16")
+        check_min_cppstd(self, 20)  # for the public headers; CMake compiles the sources as C++23
         if self.options.with_program and not self.options.with_grpc:
             raise ConanInvalidConfiguration("with_program=True needs with_grpc=True")
 

@@ -1,5 +1,5 @@
-# Lets Debian 12's libraries satisfy the recipe's requirements, so that Conan needs no remote. tests/setup.sh installs
-# them. Use it after a profile that names the compiler.
+# Lets Debian 12's libraries and the installed CMake satisfy the recipe's requirements, so that Conan needs no remote.
+# tests/setup.sh installs those libraries. Use it after a profile that names the compiler.
 [settings]
 compiler.cppstd=20
 
@@ -13,6 +13,9 @@ openssl/3.0
 prometheus-cpp/1.0.1
 protobuf/3.21.12
 sqlite3/3.40.1
+
+[platform_tool_requires]
+cmake/4.4
 
 [conf]
 # Otherwise CMake prefers an OpenSSL beside any directory in PATH, such as that of a conda environment with Conan.

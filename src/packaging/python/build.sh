@@ -11,10 +11,10 @@ platform=manylinux_2_28_x86_64
 bundled=(libabseil-static libnghttp2-static libopenssl-static libevent libzlib cli11 nlohmann_json)
 command -v micromamba >/dev/null || { echo "$0: install micromamba" >&2; exit 69; }
 
-[ -e "$tools/bin/wheel" ] || micromamba create -y -q -c conda-forge -p "$tools" gxx_linux-64 sysroot_linux-64=2.28 cmake ninja python \
-  python-build scikit-build-core auditwheel patchelf wheel
+[ -e "$tools/bin/wheel" ] || micromamba create -y -q -c conda-forge -p "$tools" 'gxx_linux-64>=16' sysroot_linux-64=2.28 \
+  'cmake>=4.4' ninja python python-build scikit-build-core auditwheel patchelf wheel
 export PATH=$tools/bin:$PATH CC=x86_64-conda-linux-gnu-gcc CXX=x86_64-conda-linux-gnu-g++ CMAKE_GENERATOR=Ninja
-export CXXFLAGS=-ffile-prefix-map=$scratch/stage/sdist/source/= LDFLAGS="-static-libstdc++ -static-libgcc -pthread -Wl,--exclude-libs,ALL"
+export CXXFLAGS=-ffile-prefix-map=$scratch/stage/sdist/source/= LDFLAGS="-static-libgcc -pthread -Wl,--exclude-libs,ALL"
 
 get_libraries() (
   # OpenSSL reads its settings below its prefix, so only root may own that. SQLite's builds from number 100 on need no ICU.
