@@ -89,8 +89,14 @@ class ScheduledJobTest : public ::testing::Test {
 
   for_testing::World world_{1};
   for_testing::VirtualNode& server_ = world_.AddNode("n1");
+  // A lone member needs no heartbeats, and ten of them a second would take most of the tests' time.
   const std::unique_ptr<Member> member_ =
-      *server_.StartMember({.id = "n1", .cluster = "n1=n1:1", .assert_new = true});
+      *server_.StartMember({.id = "n1",
+                            .cluster = "n1=n1:1",
+                            .assert_new = true,
+                            .heartbeat_interval = Seconds(1),
+                            .election_timeout_min = Seconds(2),
+                            .election_timeout_max = Seconds(3)});
   const Coordinator reader_ = *world_.AddNode("reader").Open("tenure://n1:1");
   std::vector<std::string> runs_, errors_;
   std::vector<for_testing::VirtualNode*> frozen_;
