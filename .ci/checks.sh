@@ -8,7 +8,7 @@ declare -A parts_of=(
   [sanitizers]="asan fuzzers tsan"
   [neighbours]="integration kubernetes http2 python compat models benchmarks"
   [packages]="installed embedding without_cmake site wheel"
-  [platforms]="oldest debian13 newest"
+  [platforms]="debian13 newest"
   [weekly]="grpc coverage includes debian12 debian13_all newest_all from_source mutants"
 )
 
@@ -26,11 +26,16 @@ repeat_with_transport() {  # TRANSPORT --all|--slow
 # ---- Every change ----------------------------------------------------------------------------------
 part_always() {
   part_lint
-  step tests/run.sh --preset release
-  part_simulator
-  step tests/run.sh --preset asan conformance_test tenure_stress
-  part_fuzzers
-  part_tidy
+  # The tests with the real clock mostly wait. clang-tidy uses that time, at a priority that yields to each of them.
+  set -m
+  chrt --idle 0 .ci/tidy >build/logs/tidy.log 2>&1 &
+  tidy=$!
+  set +m
+  trap 'kill -- -$tidy 2>/dev/null || true' EXIT
+  step tests/run.sh
+  step tests/run.sh --further
+  step tests/sim/run.sh trial 20
+  step wait $tidy || { cat build/logs/tidy.log; return 1; }
 }
 
 # ---- main ------------------------------------------------------------------------------------------
@@ -82,10 +87,13 @@ part_benchmarks() {
 part_installed() {
   step tests/setup.sh tools
   # ccache ignores -Werror here. Only a build that has it may store objects, or else a warning would pass the next time.
-  step tests/build.sh release installed_targets
+  step tests/build.sh release installed_targets replica_program
   export CCACHE_READONLY=1
   step tests/package/from_source.sh
   for test in run debian conan warnings; do step "tests/package/$test.sh" build/package; done
+  step cpack --config build/package/CPackConfig.cmake -B build/debs
+  step .ci/debian bookworm tests/package/bare_packages.sh build/debs/*.deb
+  step .ci/debian bookworm tests/package/bare_image.sh build/release/bin/{tenure,replica}
 }
 part_embedding() {
   step cmake --preset package --log-level=WARNING
@@ -100,15 +108,12 @@ part_site() {
 }
 part_wheel() {
   step src/packaging/python/build.sh
-  step .ci/debian trixie tests/package/bare_wheel.sh build/dist/*.whl
+  step .ci/debian bookworm tests/package/bare_wheel.sh build/dist/*.whl
   step tests/package/wheel.sh
 }
 
 # ---- platforms -------------------------------------------------------------------------------------
-part_oldest() {
-  step .ci/debian bookworm 'tests/setup.sh && tests/build.sh release -DTENURE_LIBRARY_OPTIONS=-O0 installed_targets examples/all'
-}
-part_debian13() { step .ci/debian trixie '.ci/readme && .ci/pqxx && .ci/arm64'; }
+part_debian13() { step .ci/debian trixie 'tests/toolchain.sh && .ci/readme && .ci/pqxx && .ci/arm64'; }
 part_newest() { step .ci/newest; }
 
 # ---- weekly ----------------------------------------------------------------------------------------
@@ -116,8 +121,8 @@ part_grpc() { repeat_with_transport grpc --slow; }
 part_coverage() { step .ci/coverage; }
 part_mutants() { step tests/mutants/run.sh; }
 part_includes() { step .ci/includes; }
-part_debian12() { step .ci/debian bookworm .ci/readme; }
-part_debian13_all() { step .ci/debian trixie '.ci/install && .ci/arm64 --all'; }
+part_debian12() { step .ci/debian bookworm 'tests/toolchain.sh && .ci/readme'; }
+part_debian13_all() { step .ci/debian trixie 'tests/toolchain.sh && .ci/install && .ci/arm64 --all'; }
 part_newest_all() { step .ci/newest --all; }
 part_from_source() {
   step tests/manual/tutorial.sh --build
