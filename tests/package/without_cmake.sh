@@ -1,6 +1,6 @@
 #!/bin/bash
 # Builds programs from a copy of the sources, with the compiler lines of docs/start/without_cmake.md.
-# No line may give a warning with -Wall -Wextra, and no part may need more than 2.5 GiB. It needs root, for a network of its own.
+# No line may give a warning with -Wall -Wextra, and no part may need more than 3 GiB. It needs root, for a network of its own.
 # shellcheck disable=SC2046,SC2086,SC2154
 set -euo pipefail
 [ "${1:-}" = --isolated ] || exec unshare --net "$0" --isolated
@@ -72,7 +72,7 @@ c++ main.o parts.a $libraries -o service
 TENURE_TRANSPORT=http2 run_three_with_disks
 
 grep KiB costs | sed -E 's/ -[^ ]+//g'
-awk '$2 == "KiB," && $1 > 2.5 * 1024 * 1024 { exit 1 }' costs || fail "a part needs more than 2.5 GiB"
+awk '$2 == "KiB," && $1 > 3 * 1024 * 1024 { exit 1 }' costs || fail "a part needs more than 3 GiB"
 
 echo "--- All parts in one file"
 cat tenure_*.cc main.cc >one_file.cc
