@@ -292,7 +292,12 @@ function(_tenure_part part)
   if(part STREQUAL "tenure")
     set(options ${tenure_quiet_abseil})
   endif()
-  target_compile_options(${target} INTERFACE ${options})
+  if(TENURE_PRECOMPILE_HEADERS)
+    # GCC refuses precompiled headers that were compiled without such a macro.
+    target_compile_options(${target} INTERFACE $<INSTALL_INTERFACE:${options}>)
+  else()
+    target_compile_options(${target} INTERFACE ${options})
+  endif()
   add_library(tenure::${part} ALIAS ${target})
 
   # External libraries that public headers use (Abseil, prometheus-cpp) are linked PUBLIC, the others PRIVATE.
