@@ -7,7 +7,7 @@ cd "$(dirname "$0")/../.."
 preset=${1:-release} percent=${2:-100}
 seeds() { echo "--count=$(($1 * percent / 100))" "${@:2}"; }
 
-tests/build.sh "$preset" tenure_sim
+tests/build.sh "$preset" -DTENURE_BUILD_TESTS=ON tenure_sim
 {
   for first in 1 351; do seeds 350 --first-seed=$first; done
   for first in 1 351; do seeds 200 --first-seed=$first --succession; done
