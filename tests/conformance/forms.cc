@@ -3,8 +3,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <coroutine>
-#include <exception>
 #include <memory>
 #include <string>
 #include <utility>
@@ -68,17 +66,6 @@ TEST_P(Conformance, EachCallHasACallbackForm) {
   EXPECT_OK(closed.Get());
   EXPECT_EQ(session->state(), SessionState::kClosed);
 }
-
-// A coroutine that starts at once, and frees itself at its end.
-struct Detached {
-  struct promise_type {
-    Detached get_return_object() { return {}; }
-    std::suspend_never initial_suspend() noexcept { return {}; }
-    std::suspend_never final_suspend() noexcept { return {}; }
-    void return_void() {}
-    void unhandled_exception() { std::terminate(); }
-  };
-};
 
 // The strings are on the heap, so the address sanitizer finds a temporary that is destroyed twice.
 TEST_P(Conformance, CoroutinesTakeTemporaryOptionsAndFunctionsThatOwnMemory) {
