@@ -54,10 +54,10 @@ if(absl_VERSION VERSION_GREATER 20220623 OR gRPC_VERSION VERSION_GREATER_EQUAL 1
   target_compile_options(tenure_build_flags INTERFACE -Wno-error=deprecated-declarations)
 endif()
 # Debian 12's Abseil includes <ciso646>, which has nothing but a #warning. The public headers silence that, but a file may
-# include Abseil first. So Tenure's users get that header's include guard, which leaves their own #warning lines on.
+# include Abseil first. So Tenure and its users define that header's include guard, which leaves other #warning lines on.
 if(absl_VERSION VERSION_EQUAL 20220623)
-  target_compile_options(tenure_build_flags INTERFACE -Wno-cpp)
   set(tenure_quiet_abseil -D_GLIBCXX_CISO646)
+  target_compile_options(tenure_build_flags INTERFACE ${tenure_quiet_abseil})
 endif()
 if(TENURE_SANITIZE STREQUAL "address")
   target_compile_options(tenure_build_flags INTERFACE
@@ -292,12 +292,7 @@ function(_tenure_part part)
   if(part STREQUAL "tenure")
     set(options ${tenure_quiet_abseil})
   endif()
-  if(TENURE_PRECOMPILE_HEADERS)
-    # GCC refuses precompiled headers that were compiled without such a macro.
-    target_compile_options(${target} INTERFACE $<INSTALL_INTERFACE:${options}>)
-  else()
-    target_compile_options(${target} INTERFACE ${options})
-  endif()
+  target_compile_options(${target} INTERFACE ${options})
   add_library(tenure::${part} ALIAS ${target})
 
   # External libraries that public headers use (Abseil, prometheus-cpp) are linked PUBLIC, the others PRIVATE.
