@@ -23,6 +23,7 @@ groups:
           unless count by (job, cluster_id) (last_over_time(tenure_cluster_info[7d] offset 1h))
           and on (job) count by (job) (count by (job, cluster_id) (last_over_time(tenure_cluster_info[7d]))) > 1
           unless on (job) count by (job) (count by (job, cluster_id) (tenure_cluster_info)) > 1
+        for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.job }} is a new cluster, so finished operations may run again"
@@ -256,7 +257,8 @@ groups:
         expr: >-
           sum by (job, name) (
             increase(tenure_client_job_ticks_total{result="failed"}[30m]) > 0
-            or tenure_client_job_ticks_total{result="failed"} unless tenure_client_job_ticks_total offset 30m
+            or tenure_client_job_ticks_total{result="failed"}
+            unless tenure_client_job_ticks_total == last_over_time(tenure_client_job_ticks_total[1d] offset 30m)
           ) > 0
         labels: {severity: critical}
         annotations:
@@ -268,7 +270,8 @@ groups:
         expr: >-
           sum by (job, name) (
             increase(tenure_client_job_ticks_total{result="skipped"}[30m]) > 0
-            or tenure_client_job_ticks_total{result="skipped"} unless tenure_client_job_ticks_total offset 30m
+            or tenure_client_job_ticks_total{result="skipped"}
+            unless tenure_client_job_ticks_total == last_over_time(tenure_client_job_ticks_total[1d] offset 30m)
           ) > 0
         labels: {severity: warning}
         annotations:
@@ -276,8 +279,9 @@ groups:
           description: "Look for an outage, or for a run that outlasts its period."
           runbook_url: docs/operate/runbook.md#a-job-does-not-run
 
+      # Only the replica that runs a tick shows the next one, and its scrape may fail.
       - alert: TenureJobOverdue
-        expr: time() - max by (job, name) (tenure_client_job_next_due_timestamp_seconds) > 15 * 60
+        expr: time() - max by (job, name) (max_over_time(tenure_client_job_next_due_timestamp_seconds[5m])) > 15 * 60
         labels: {severity: critical}
         annotations:
           summary: "A tick of the job {{ $labels.name }} of {{ $labels.job }} is 15 minutes overdue"

@@ -470,6 +470,25 @@ tests:
               description: "No replica has begun it. A run hangs, the schedule fails, or the cluster does not serve."
               runbook_url: docs/operate/runbook.md#a-job-does-not-run
 
+  - name: one scrape fails
+    interval: 1m
+    input_series:
+      - {series: 'tenure_client_job_next_due_timestamp_seconds{job="orders",instance="a",name="backup"}', values: '86400x69 stale 86400x60'}
+      - {series: 'tenure_client_job_next_due_timestamp_seconds{job="orders",instance="b",name="backup"}', values: '0x130'}
+      - {series: 'tenure_client_job_ticks_total{job="orders",instance="a",name="backup",result="failed"}', values: '2x69 stale 2x60'}
+      - {series: 'tenure_client_job_ticks_total{job="orders",instance="a",name="backup",result="skipped"}', values: '3x69 stale 3x60'}
+      - {series: 'tenure_client_leading{job="orders",instance="a",election="e"}', values: '1x69 stale 1x60'}
+      - {series: 'tenure_client_leading{job="orders",instance="b",election="e"}', values: '0x130'}
+      # A second cluster runs beside the first one, whose data is not lost.
+      - {series: 'tenure_cluster_info{job="orders",instance="a",member="n1",cluster_id="x"}', values: '1x69 stale 1x60'}
+      - {series: 'tenure_cluster_info{job="orders",instance="b",member="n2",cluster_id="y"}', values: '_x60 1x70'}
+    alert_rule_test:
+      - {alertname: TenureJobOverdue, eval_time: 70m}
+      - {alertname: TenureElectionHasNoLeader, eval_time: 70m}
+      - {alertname: TenureDataLost, eval_time: 70m}
+      - {alertname: TenureJobFailed, eval_time: 100m}
+      - {alertname: TenureJobSkipped, eval_time: 100m}
+
   - name: a job's replica starts after an outage, and skips ticks before its first scrape
     interval: 1m
     input_series:
