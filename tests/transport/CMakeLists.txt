@@ -7,7 +7,7 @@ if(TENURE_BUILD_GRPC AND TENURE_BUILD_HTTP2)
     net/exposure_test.cc net/names_test.cc net/peer_name_test.cc net/proxied_test.cc net/resolver_test.cc
     net/forked_child_test.cc net/host_lookup_test.cc net/scan_schedule_test.cc
     streams/client_test.cc streams/durations_test.cc http2/epoll_loop_test.cc streams/pacing_test.cc
-    streams/stream_loop_test.cc streams/stream_transport_test.cc
+    streams/outage_probe_test.cc streams/stream_loop_test.cc streams/stream_transport_test.cc
     ../support/certificates.cc tls/certificates_test.cc tls/handshakes_test.cc tls/secret_test.cc tls/tls_test.cc)
   target_link_libraries(transport_test PRIVATE tenure_transport_grpc tenure_transport_http2 OpenSSL::Crypto)
 endif()

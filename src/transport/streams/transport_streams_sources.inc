@@ -4,6 +4,7 @@
 #include "client_stream.cc"
 #include "frame_queue.cc"
 #include "health_service.cc"
+#include "outage_probe.cc"
 #include "own_address_check.cc"
 #include "pacing.cc"
 #include "peer_link.cc"
