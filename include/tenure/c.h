@@ -245,10 +245,15 @@ tenure_code tenure_start_replica(const tenure_replica_options* options,
 tenure_code tenure_check_ready(tenure_coordinator* coordinator, int64_t timeout_ms, bool* can_grant,
                                bool* passes_probe, tenure_error** error);
 
-// Cancels all waits, releases all that is held, and lets a replica's member leave. So first end the
-// work that needs its locks: drain your requests, free the electors, and leave the groups. Blocks
-// for up to `limit_ms`. After an error, others may have to wait until the leases end. Later locks,
-// campaigns and operations end with TENURE_CANCELLED.
+// Cancels all waits, fires the stop signals, and waits for running work. That is each term with a
+// callback, each partition, each attempt and each `scoped` lock. Then it releases all that is held,
+// and lets a replica's member leave. Later locks, campaigns and operations end with
+// TENURE_CANCELLED, so first drain your requests. Blocks for up to `limit_ms`.
+//
+// After half of that time, the guards turn invalid, and the error names the work. All that is held
+// then stays held until the work has ended. The same goes for work on the calling thread, which
+// causes no wait and no error. An attempt belongs to the thread that got it. After other errors,
+// others may have to wait until the leases end.
 tenure_code tenure_shutdown(tenure_coordinator* coordinator, int64_t limit_ms,
                             tenure_error** error);
 // Stops a replica's member at once, and waits for `log`. So free neither a replica nor a
@@ -309,6 +314,9 @@ typedef struct tenure_lock_options {
   // together with `lock_delay_ms`. The default is 0, for no limit
   // (docs/use/sessions.md, A holder that hangs).
   int64_t hold_limit_ms;
+  // The lock covers one block of the calling thread's code, as in C++'s WithLock; false.
+  // tenure_shutdown then waits until you have released it.
+  bool scoped;
 } tenure_lock_options;
 void tenure_lock_options_init(tenure_lock_options* options, size_t size);
 
@@ -375,7 +383,7 @@ typedef struct tenure_elector_options {
   int64_t restart_delay_ms;  // the least time between the beginnings of two terms; 1 s
   // Runs for each term, and should return soon after the guard's stop signal. Then the elector
   // resigns, and campaigns again. An error goes to `on_error`. Without `lead`, a term lasts until
-  // its stop signal.
+  // its stop signal. An elector without `lead`, `on_start` and `on_stop` ignores the grace.
   tenure_code (*lead)(void* context, const tenure_guard* term, tenure_error** error);
   // Gets each new leader, and NULL when a term ends. It gets this elector only while that leads.
   // The elector resigns without waiting for it, so stop your work in `on_stop`.
@@ -542,13 +550,14 @@ tenure_code tenure_observer_next_value(tenure_observer* observer, int64_t wait_m
 
 typedef struct tenure_group_options {
   size_t size;
-  uint32_t partitions;          // from 1 to 65,536, the same for all members; no default
-  uint32_t weight;              // members get partitions in proportion to this; 1
-  uint32_t partitions_max;      // the most that this member takes; all
-  tenure_slice id;              // names this member across restarts, such as its host
-  tenure_slice value;           // what observers see of this member
-  int64_t ttl_ms;               // of the member's own session, not the coordinator's; 10 s
-  int64_t drain_timeout_ms;     // how long a partition stays valid after its stop signal; 10 s
+  uint32_t partitions;      // from 1 to 65,536, the same for all members; no default
+  uint32_t weight;          // members get partitions in proportion to this; 1
+  uint32_t partitions_max;  // the most that this member takes; all
+  tenure_slice id;          // names this member across restarts, such as its host
+  tenure_slice value;       // what observers see of this member
+  int64_t ttl_ms;           // of the member's own session, not the coordinator's; 10 s
+  // How long a partition stays valid after its stop signal; 10 s. It moves when its work has ended.
+  int64_t drain_timeout_ms;
   int64_t restart_delay_ms;     // the pause after work that ends before its stop signal; 1 s
   const tenure_signal* cancel;  // makes the member leave
   // Runs for each partition that this member gets, each time on a new thread. It should return soon

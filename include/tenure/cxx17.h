@@ -341,6 +341,20 @@ class LockGuard : public Guard {
   internal::Owned<tenure_guard, tenure_guard_free> owned_;
 };
 
+// Only the compiler's error for LockResult::ok() names this type.
+struct KeepTheGuardInAVariable;
+
+// A Result<LockGuard>, whose ok() does not compile for a temporary. In `if (c.Lock("a").ok())`, the
+// guard would release the lock before the next statement.
+class [[nodiscard]] LockResult : public Result<LockGuard> {
+ public:
+  using Result::Result;
+  LockResult(Result<LockGuard>&& result) : Result(std::move(result)) {}
+
+  bool ok() const& { return Result::ok(); }
+  KeepTheGuardInAVariable ok() const&& = delete;  // write: auto guard = coordinator.Lock(name);
+};
+
 // The right to carry out an idempotent operation.
 class Attempt : public Guard {
  public:
@@ -500,10 +514,10 @@ class Coordinator {
   explicit Coordinator(std::shared_ptr<tenure_coordinator> handle) : handle_(std::move(handle)) {}
 
   // Both block. With a wait of zero they try once. TENURE_ABORTED: the wait is over.
-  Result<LockGuard> Lock(std::string_view name, const LockOptions& options = {}) const {
+  LockResult Lock(std::string_view name, const LockOptions& options = {}) const {
     return Take(name, /*shared=*/false, options);
   }
-  Result<LockGuard> LockShared(std::string_view name, const LockOptions& options = {}) const {
+  LockResult LockShared(std::string_view name, const LockOptions& options = {}) const {
     return Take(name, /*shared=*/true, options);
   }
   // Who holds the lock: nobody, one holder, or the first 100 readers by token.
@@ -700,8 +714,8 @@ class Coordinator {
                        .message();
     return ready;
   }
-  // Cancels all waits, releases all that is held, and lets a replica's member leave. First drain
-  // your requests, destroy the electors, and leave the groups.
+  // Cancels all waits, waits for running work, releases all that is held, and lets a replica's
+  // member leave. First drain your requests. tenure_shutdown has the details.
   Status Shutdown(Duration limit = std::chrono::seconds(10)) const {
     return internal::Call(tenure_shutdown, get(), limit.ms());
   }

@@ -69,7 +69,8 @@ class Elector {
   // `lead` runs once for each term, on a thread of the Elector, and may block. It should return
   // soon after Leadership::stop() has fired. It must not move the Leadership. When it returns or
   // throws, the Elector resigns and campaigns again. Without `lead`, each term lasts until stop()
-  // fires.
+  // fires. An Elector without `lead`, `on_start` and `on_stop` has no work to stop, so it ignores
+  // the grace (SessionOptions::grace).
   //
   // `lead` may begin before the constructor returns. So declare an Elector after all members that
   // your functions use.

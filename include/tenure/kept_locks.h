@@ -20,6 +20,7 @@
 #include "absl/time/time.h"
 #include "tenure/arguments.h"
 #include "tenure/coordinator.h"
+#include "tenure/held.h"
 #include "tenure/mutex.h"
 
 namespace tenure {
@@ -69,7 +70,7 @@ class KeptLocks {
   // After kResourceExhausted, the call releases all kept locks and tries again. A lock with a
   // `value`, an `owner`, a `lock_delay`, a `hold_limit`, `reentrant` or `detect_deadlock` is never
   // kept.
-  absl::StatusOr<LockGuard> Lock(TextArg name, LockOptions options = {}) const;
+  Held<LockGuard> Lock(TextArg name, LockOptions options = {}) const;
   // The same without blocking. `done` runs once and must not block, as for Mutex::Lock.
   void Lock(TextArg name, LockOptions options, Mutex::LockCallback done) const;
 

@@ -152,13 +152,14 @@ class Replica {
   //   server->Shutdown(deadline);
   //   replica->Shutdown(absl::Seconds(10), [&] { background_job.join(); });
   //
-  // First does what Coordinator::Shutdown does, so other replicas get this one's locks at once.
-  // Then the member leaves (Member::Leave) and stops. Returns at most `limit` after `finish` has
-  // returned, plus one election timeout to hand leadership over, plus 250 ms for standard error.
-  // It also waits for a member that is just opening its data directory.
+  // First does what Coordinator::Shutdown does, so other replicas get this one's locks as soon as
+  // its work has ended. Then the member leaves (Member::Leave) and stops. Returns at most `limit`
+  // after `finish` has returned, plus one election timeout to hand leadership over, plus 250 ms for
+  // standard error. It also waits for a member that is just opening its data directory.
   //
-  // An error means that others may have to wait until leases end, or that this stop takes data or
-  // the majority away from the cluster. The replica has stopped in any case.
+  // An error means that work still runs, that others may have to wait until leases end, or that
+  // this stop takes data or the majority away from the cluster. The replica has stopped in any
+  // case.
   //
   // If all members stop together, the result does not say whether the data survives:
   // - In memory it is OK, because no member is left that could wait. All keys are lost, and the log

@@ -140,6 +140,8 @@ class Member {
   // First does what Coordinator::Shutdown does, for all coordinators of this member. That includes
   // coordinators that `finish` creates or destroys. Then calls Leave and Stop. So threads that
   // wait for a lock do not delay `finish`, and other processes get this process's locks at once.
+  // A stopped member renews no session. So if work goes on past half of `limit`, its grants pass on
+  // when their leases end.
   //
   // Returns at most `limit` after `finish` has returned. A member with a disk may add the time of
   // HandOver. An error means that other processes may have to wait until leases end, or that Leave

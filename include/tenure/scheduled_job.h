@@ -49,7 +49,8 @@ struct JobOptions {
   // The pause after a run that has failed or thrown. This replica keeps the tick meanwhile, and
   // then lets a waiting replica go first. If the next tick is due first, the failing tick is
   // skipped. If it is infinite, no replica retries while this one lives. Until it has a success,
-  // the replica also leaves each new tick to the others for up to 5 s.
+  // the replica also leaves each new tick to the others for up to 5 s. That time shrinks with each
+  // tick that fails elsewhere, so replicas that have all failed take turns.
   DurationArg retry_delay = absl::Seconds(10);
   // Ends a run that hangs. After this time the run is no longer Valid(), its stop token fires, and
   // its result is ignored. Then another replica may take over. This replica starts no run until the
@@ -148,9 +149,7 @@ class ScheduledJob {
 
   // Ends this replica's part for good. Fires JobRun::stop(), and waits for the function to return.
   // Then stores a success, or else leaves the tick to another replica. Waits up to 5 s for each
-  // answer of the cluster, and up to a TTL if a run was about to start or has just ended. Call it
-  // before Shutdown, or in its `finish` function, because Shutdown ends the attempt even if the
-  // function still runs.
+  // answer of the cluster, and up to a TTL if a run was about to start or has just ended.
   //
   // Inside one of this job's functions, or in another callback, it cannot wait. The run then ends
   // in the background, and a later call from elsewhere waits for it.

@@ -12,6 +12,7 @@
 #include "c/guard.h"
 #include "c/recipient.h"
 #include "c/waiter.h"
+#include "client/keys/attempt_session.h"
 #include "client/waiting/blocking_caller.h"
 
 namespace c = tenure::c;
@@ -88,6 +89,12 @@ struct BeginArguments : Arguments {
   const absl::string_view lock = Text(given.lock, "lock");
 };
 
+// The thread that gets an attempt counts as the one that works on it.
+tenure_attempt* ForThisThread(tenure_attempt* attempt) {
+  if (attempt != nullptr) client_internal::BindWorkToThisThread(attempt->attempt);
+  return attempt;
+}
+
 absl::StatusOr<std::string> OutcomeFrom(Arguments& arguments, tenure_slice response,
                                         const tenure_error* failure) {
   if (failure != nullptr) return failure->status;
@@ -114,7 +121,7 @@ tenure_code tenure_begin(tenure_coordinator* coordinator, tenure_slice scope, te
     });
     absl::StatusOr<c::Result> begun = c::Waiter(coordinator->coordinator).Block(begin);
     if (begun.ok()) {
-      *attempt = begun->attempt.release();
+      *attempt = c::ForThisThread(begun->attempt.release());
       *response = begun->response.release();
     }
     return begun.status();
@@ -135,6 +142,11 @@ tenure_code tenure_begin_start(tenure_coordinator* coordinator, tenure_slice sco
                                 arguments.Begin(std::move(cancel), std::move(done));
                               });
   });
+}
+
+tenure_attempt* tenure_call_take_attempt(tenure_call* call) {
+  if (call == nullptr) return nullptr;
+  return c::ForThisThread(call->Take([](c::Result& of) { return of.attempt.release(); }));
 }
 
 const tenure_guard* tenure_attempt_guard(const tenure_attempt* attempt) {

@@ -66,9 +66,6 @@ tenure_holders* tenure_call_take_holders(tenure_call* call) {
 tenure_leader* tenure_call_take_leader(tenure_call* call) {
   return call == nullptr ? nullptr : call->Take([](c::Result& of) { return of.TakeLeader(); });
 }
-tenure_attempt* tenure_call_take_attempt(tenure_call* call) {
-  return call == nullptr ? nullptr : call->Take([](c::Result& of) { return of.attempt.release(); });
-}
 tenure_bytes* tenure_call_take_response(tenure_call* call) {
   return call == nullptr ? nullptr
                          : call->Take([](c::Result& of) { return of.response.release(); });

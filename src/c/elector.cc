@@ -110,6 +110,9 @@ struct tenure_elector {
             ? nullptr
             : tenure::client_internal::ErrorLogOf(coordinator_, "election", name));
     callbacks_ = callbacks.get();
+    absl::AnyInvocable<void(tenure::Leadership&)> lead;
+    if (given.lead != nullptr || given.on_start != nullptr || given.on_stop != nullptr)
+      lead = [callbacks](tenure::Leadership& leadership) { callbacks->Lead(leadership); };
     elector_ = std::make_unique<tenure::Elector>(
         coordinator_, name,
         tenure::ElectorOptions{
@@ -121,7 +124,7 @@ struct tenure_elector {
             .on_error = [callbacks](const absl::Status& error) { callbacks->Report(error); },
             .hold_limit = c::HoldLimitOf(given.hold_limit_ms),
             .ttl = c::DurationOf(given.ttl_ms)},
-        [callbacks](tenure::Leadership& leadership) { callbacks->Lead(leadership); });
+        std::move(lead));
     // The other errors come from its threads, sooner or later.
     absl::Status status = elector_->status();
     if (absl::IsFailedPrecondition(status) || absl::IsResourceExhausted(status)) return status;

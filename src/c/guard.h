@@ -13,6 +13,7 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "c/signal.h"
+#include "client/session/running_work.h"
 #include "tenure/c.h"
 #include "tenure/election.h"
 #include "tenure/idempotency.h"
@@ -59,6 +60,8 @@ struct tenure_guard {
   const tenure_signal& lost() const;
   const tenure_signal& stop() const;
 
+  // Only for a `scoped` lock. It is declared before `lock`, so that it ends after the release.
+  std::shared_ptr<tenure::client_internal::RunningWork> work;
   tenure::LockGuard lock;                                            // empty for the other kinds
   const std::unique_ptr<tenure::c::OwnedPartition> owned_partition;  // only from `on_start`
   const std::uint64_t token;

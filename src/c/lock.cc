@@ -1,4 +1,5 @@
 // The C functions of locks.
+#include <memory>
 #include <string>
 #include <utility>
 
@@ -8,6 +9,8 @@
 #include "c/coordinator.h"
 #include "c/guard.h"
 #include "c/waiter.h"
+#include "client/errors/describe.h"
+#include "client/session/running_work.h"
 
 namespace tenure::c {
 namespace {
@@ -28,6 +31,11 @@ struct LockArguments : Arguments {
                         : from.mutex(name).Lock(std::move(options), std::move(done)...);
   }
 
+  // The thread whose block of code the lock covers, or 0.
+  client_internal::ThreadNumber scope_thread() const {
+    return given.scoped ? client_internal::ThisThreadNumber() : 0;
+  }
+
   tenure_coordinator* const coordinator;
   const absl::string_view name;
   const tenure_lock_options given;
@@ -38,6 +46,18 @@ struct LockArguments : Arguments {
                       .owner = std::string(Text(given.owner, "owner")),
                       .hold_limit = HoldLimitOf(given.hold_limit_ms)};
 };
+
+absl::StatusOr<Result> ResultOfLock(absl::StatusOr<LockGuard> locked,
+                                    client_internal::ThreadNumber scope_thread) {
+  if (!locked.ok()) return locked.status();
+  Result result;
+  result.guard.reset(new tenure_guard(*std::move(locked)));
+  if (scope_thread == 0) return result;
+  result.guard->work = std::make_shared<client_internal::RunningWork>(
+      client_internal::Grant::Of(result.guard->lock), scope_thread);
+  if (!result.guard->work->may_begin()) return client_internal::ShutDownStatus();
+  return result;
+}
 
 }  // namespace
 }  // namespace tenure::c
@@ -55,8 +75,8 @@ tenure_code tenure_lock(tenure_coordinator* coordinator, tenure_slice name,
     c::LockArguments arguments(coordinator, name, options);
     arguments.Output(guard, "guard");
     if (!arguments.ok()) return arguments.status();
-    absl::StatusOr<tenure::LockGuard> locked = arguments.Lock();
-    if (locked.ok()) *guard = new tenure_guard(std::move(*locked));
+    absl::StatusOr<c::Result> locked = c::ResultOfLock(arguments.Lock(), arguments.scope_thread());
+    if (locked.ok()) *guard = locked->guard.release();
     return locked.status();
   });
 }
@@ -68,14 +88,13 @@ tenure_code tenure_lock_start(tenure_coordinator* coordinator, tenure_slice name
     c::LockArguments arguments(coordinator, name, options);
     arguments.Output(call, "call");
     if (!arguments.ok()) return arguments.status();
-    const auto begin = [&](std::stop_token cancel, c::Done done) {
+    const auto begin = [&, thread = arguments.scope_thread()](std::stop_token cancel,
+                                                              c::Done done) {
       arguments.options.cancel = std::move(cancel);
-      arguments.Lock([done = std::move(done)](absl::StatusOr<tenure::LockGuard> locked) mutable {
-        if (!locked.ok()) return std::move(done)(locked.status());
-        c::Result result;
-        result.guard.reset(new tenure_guard(*std::move(locked)));
-        std::move(done)(std::move(result));
-      });
+      arguments.Lock(
+          [thread, done = std::move(done)](absl::StatusOr<tenure::LockGuard> locked) mutable {
+            std::move(done)(c::ResultOfLock(std::move(locked), thread));
+          });
     };
     const auto start = [&] {
       return tenure_call::Start(call, coordinator->coordinator, arguments.options.cancel, begin);
@@ -93,8 +112,12 @@ tenure_code tenure_unlock(tenure_guard* guard, int64_t timeout_ms, tenure_error*
   return c::Run(error, [&] {
     c::Arguments arguments;
     arguments.Given(guard, "guard");
-    const absl::Status refusal = arguments.ok() ? guard->CheckNotReleased() : arguments.status();
-    return refusal.ok() ? guard->lock.Unlock(c::DurationOf(timeout_ms)) : refusal;
+    absl::Status refusal = arguments.ok() ? guard->CheckNotReleased() : arguments.status();
+    if (!refusal.ok()) return refusal;
+    absl::Status released = guard->lock.Unlock(c::DurationOf(timeout_ms));
+    // Unlock refuses to block in a callback, and the lock is then still held.
+    if (guard->work != nullptr && guard->lock.token() == 0) guard->work->End();
+    return released;
   });
 }
 
@@ -107,7 +130,12 @@ tenure_code tenure_unlock_start(tenure_guard* guard, int64_t timeout_ms, tenure_
     if (!arguments.ok()) return arguments.status();
     if (absl::Status released = guard->CheckNotReleased(); !released.ok()) return released;
     return tenure_call::Start(call, [&](std::stop_token /*cancel*/, c::Done done) {
-      guard->lock.Unlock(c::DurationOf(timeout_ms), c::WithoutResult(std::move(done)));
+      guard->lock.Unlock(c::DurationOf(timeout_ms),
+                         [work = guard->work,
+                          done = c::WithoutResult(std::move(done))](absl::Status released) mutable {
+                           if (work != nullptr) work->End();
+                           std::move(done)(std::move(released));
+                         });
     });
   });
 }

@@ -13,7 +13,7 @@ namespace tenure::groups_internal {
 namespace {
 
 // A group with fewer partitions may still have this many runs of work that ignore their stop token.
-constexpr std::size_t kOverdueMin = 64;
+constexpr std::size_t kAbandonedMin = 64;
 
 absl::Status CheckOptions(const WorkOptions& options) {
   if (options.partitions < 1 || options.partitions > kPartitionsMax) {
@@ -40,13 +40,13 @@ absl::Status CheckOptions(const WorkOptions& options) {
 }  // namespace
 
 void GroupRun::Start(const Coordinator& coordinator, GroupNames names, WorkOptions options,
-                     WatchWaits watch_waits, WorkFunction work, Done done) {
+                     EndsAfter ends_after, WatchWaits watch_waits, WorkFunction work, Done done) {
   absl::Status status = names.Check();
   status.Update(CheckOptions(options));
   if (!status.ok()) return std::move(done)(std::move(status));
-  const std::shared_ptr<GroupRun> run(new GroupRun(coordinator, std::move(names),
-                                                   std::move(options), std::move(watch_waits),
-                                                   std::move(work), std::move(done)));
+  const std::shared_ptr<GroupRun> run(
+      new GroupRun(coordinator, std::move(names), std::move(options), ends_after,
+                   std::move(watch_waits), std::move(work), std::move(done)));
   run->loop().Post([run] {
     run->keep_alive_ = run->loop().At(Instant::InfiniteFuture(), [run] {});
     if (run->options_.cancel.stop_requested()) return run->End(absl::OkStatus());
@@ -57,11 +57,12 @@ void GroupRun::Start(const Coordinator& coordinator, GroupNames names, WorkOptio
 }
 
 GroupRun::GroupRun(const Coordinator& coordinator, GroupNames names, WorkOptions options,
-                   WatchWaits watch_waits, WorkFunction work, Done done)
+                   EndsAfter ends_after, WatchWaits watch_waits, WorkFunction work, Done done)
     : LoopObject(coordinator.backend()),
       coordinator_(coordinator),
       names_(std::move(names)),
       options_(std::move(options)),
+      ends_after_(ends_after),
       watch_waits_(std::move(watch_waits)),
       work_(std::move(work)),
       done_(std::move(done)),
@@ -85,11 +86,17 @@ void GroupRun::End(absl::Status result) {
 
 // Posts the rest, because a caller further up the stack may still use this object.
 void GroupRun::FinishIfLeft() {
-  if (!result_.has_value() || membership_ != nullptr || !leaving_.empty()) return;
+  if (!result_.has_value() || membership_ != nullptr) return;
+  const auto is_awaited = [this](const std::shared_ptr<Membership>& earlier) {
+    return ends_after_ == EndsAfter::kAllWork || !earlier->HasOnlyOverdueWork();
+  };
+  if (std::ranges::any_of(leaving_, is_awaited)) return;
   loop().Post([self = shared_from_this()] {
-    self->keep_alive_.Cancel();
+    if (self->leaving_.empty()) self->keep_alive_.Cancel();
+    if (self->done_ == nullptr) return;
     self->work_ = nullptr;
-    std::move(self->done_)(*self->result_);
+    self->options_.on_error = nullptr;
+    std::exchange(self->done_, nullptr)(*self->result_);
   });
 }
 
@@ -115,16 +122,16 @@ std::function<void()> GroupRun::WatchWork(std::uint32_t number) {
   });
 }
 
-void GroupRun::OnOverdue(std::uint32_t number, std::weak_ptr<Ownership> ownership) {
+void GroupRun::OnAbandoned(std::uint32_t number, std::weak_ptr<Ownership> ownership) {
   if (options_.hold_limit != absl::InfiniteDuration()) return void(hung_.insert(number));
-  overdue_.push_back(std::move(ownership));
-  const std::size_t most = std::max<std::size_t>(kOverdueMin, options_.partitions);
-  if (overdue_.size() > most)
-    std::erase_if(overdue_, [](const auto& each) { return each.expired(); });
-  if (overdue_.size() <= most) return;
+  abandoned_.push_back(std::move(ownership));
+  const std::size_t most = std::max<std::size_t>(kAbandonedMin, options_.partitions);
+  if (abandoned_.size() > most)
+    std::erase_if(abandoned_, [](const auto& each) { return each.expired(); });
+  if (abandoned_.size() <= most) return;
   End(absl::ResourceExhaustedError(absl::StrCat(
-      overdue_.size(), " runs of the work for '", names_.group(),
-      "' go on after their drain timeout: end the work when the partition's stop fires")));
+      abandoned_.size(), " runs of the work for '", names_.group(),
+      "' go on after their partitions were lost: end the work when the partition's stop fires")));
 }
 
 bool GroupRun::IsDraining(std::uint32_t number) const {
@@ -134,6 +141,7 @@ bool GroupRun::IsDraining(std::uint32_t number) const {
 
 void GroupRun::OnDrained() {
   if (membership_ != nullptr) membership_->Reconsider();
+  FinishIfLeft();
 }
 
 void GroupRun::OnLeft(const Membership& left) {

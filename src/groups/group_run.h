@@ -28,13 +28,16 @@ class GroupRun final : public LoopObject<GroupRun>, private Membership::Host {
   using WorkFunction = absl::AnyInvocable<void(Partition)>;
   using Done = absl::AnyInvocable<void(absl::Status) &&>;
 
+  // What `done` waits for. With kValidWork, overdue work keeps its locks in the background.
+  enum class EndsAfter : bool { kValidWork, kAllWork };
+
   // From any thread. `coordinator` must not be empty.
   static void Start(const Coordinator& coordinator, GroupNames names, WorkOptions options,
-                    WatchWaits watch_waits, WorkFunction work, Done done);
+                    EndsAfter ends_after, WatchWaits watch_waits, WorkFunction work, Done done);
 
  private:
   GroupRun(const Coordinator& coordinator, GroupNames names, WorkOptions options,
-           WatchWaits watch_waits, WorkFunction work, Done done);
+           EndsAfter ends_after, WatchWaits watch_waits, WorkFunction work, Done done);
 
   void Join();
   // Leaves for good, with `result` for the caller.
@@ -43,7 +46,7 @@ class GroupRun final : public LoopObject<GroupRun>, private Membership::Host {
 
   const WatchWaits& watch_waits() const override { return watch_waits_; }
   void Work(Partition partition) override;
-  void OnOverdue(std::uint32_t number, std::weak_ptr<Ownership> ownership) override;
+  void OnAbandoned(std::uint32_t number, std::weak_ptr<Ownership> ownership) override;
   const std::set<std::uint32_t>& hung() const override { return hung_; }
   std::function<void()> WatchWork(std::uint32_t number) override;
   bool IsDraining(std::uint32_t number) const override;
@@ -53,7 +56,8 @@ class GroupRun final : public LoopObject<GroupRun>, private Membership::Host {
 
   const Coordinator coordinator_;
   const GroupNames names_;
-  const WorkOptions options_;
+  WorkOptions options_;  // loses its `on_error` when `done` runs
+  const EndsAfter ends_after_;
   const WatchWaits watch_waits_;
   WorkFunction work_;
   Done done_;
@@ -62,7 +66,7 @@ class GroupRun final : public LoopObject<GroupRun>, private Membership::Host {
   std::vector<std::shared_ptr<Membership>> leaving_;  // earlier ones, whose work still drains
   Backoff backoff_;
   TimerHandle pause_timer_;
-  std::vector<std::weak_ptr<Ownership>> overdue_;
+  std::vector<std::weak_ptr<Ownership>> abandoned_;
   std::set<std::uint32_t> hung_;
   std::optional<std::stop_callback<std::function<void()>>> on_cancel_;
   // Never fires, but its callback owns this object. So a Loop that stops frees the object too.

@@ -49,11 +49,11 @@ class Membership : public LoopObject<Membership> {
     virtual void Work(Partition partition) = 0;
     // Whether the work of an earlier Membership on that partition is still draining.
     virtual bool IsDraining(std::uint32_t number) const = 0;
-    // Reports that the drain of a partition has ended, after OnLeaving().
+    // Reports that the drain of a partition has ended or is overdue, after OnLeaving().
     virtual void OnDrained() = 0;
-    // Reports that a partition was released while its work goes on.
-    virtual void OnOverdue(std::uint32_t number, std::weak_ptr<Ownership> ownership) = 0;
-    // With a hold limit: the partitions whose overdue work has not ended yet.
+    // Reports that the member has given a lost partition up, while its work goes on.
+    virtual void OnAbandoned(std::uint32_t number, std::weak_ptr<Ownership> ownership) = 0;
+    // With a hold limit: the partitions whose abandoned work has not ended yet.
     virtual const std::set<std::uint32_t>& hung() const = 0;
     // Any thread calls the result when the work on that partition ends. It may outlive the host.
     virtual std::function<void()> WatchWork(std::uint32_t number) = 0;
@@ -75,6 +75,10 @@ class Membership : public LoopObject<Membership> {
   // Stops all work, and closes the session when that work has ended. Only the first call counts.
   void Leave(const absl::Status& why, bool transient);
   bool Has(std::uint32_t number) const { return slots_.contains(number); }
+  // True if this member has left, and keeps its session only for work past its drain timeout.
+  bool HasOnlyOverdueWork() const {
+    return leaving_ && asked_ == 0 && overdue_ > 0 && overdue_ == slots_.size();
+  }
   // Looks for free partitions again, after the work that is already posted.
   void Reconsider();
 
@@ -87,7 +91,8 @@ class Membership : public LoopObject<Membership> {
     std::shared_ptr<Ownership> ownership;
     Revision token = 0;
     Instant since;
-    bool idle = false;  // the work has ended by itself
+    bool idle = false;     // the work has ended by itself
+    bool overdue = false;  // the partition is invalid, and its lock stays until the work has ended
     std::optional<StopCallback> on_lost;
     TimerHandle timer;  // the drain timeout, the restart delay, or the end of the rest
   };
@@ -133,7 +138,8 @@ class Membership : public LoopObject<Membership> {
   // Lets the others see what the rules say now.
   void UpdateNote();
   absl::Duration Since(Instant then) const { return loop().Now().HolderElapsed(then); }
-  void OnOverdue(std::uint32_t number);
+  void OnDrainTimeout(std::uint32_t number);
+  void MarkOverdue(std::uint32_t number, const absl::Status& why);
   // Gives a lost partition up, although its work goes on.
   void Abandon(std::uint32_t number);
   void Release(std::uint32_t number);
@@ -185,6 +191,7 @@ class Membership : public LoopObject<Membership> {
   std::map<std::uint32_t, Slot> slots_;
   std::map<Revision, std::uint32_t> working_;  // partitions that are not told to stop, by token
   std::uint32_t asked_ = 0;
+  std::uint32_t overdue_ = 0;  // the number of overdue slots
 
   bool leaving_ = false;
   bool closing_ = false;

@@ -12,14 +12,14 @@ void groups_internal::Ownership::Release() {
   guard_.Unlock(absl::ZeroDuration(), [](const absl::Status& /*result*/) {});
 }
 
-void groups_internal::Ownership::Lose(absl::Status why) {
+void groups_internal::Ownership::Invalidate(absl::Status why) {
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     // If the lock is already lost, that is the reason.
     why_lost_.Update(guard_.status());
     why_lost_.Update(std::move(why));
   }
-  Release();
+  is_invalidated_ = true;
   TellLoss();
 }
 
@@ -43,9 +43,11 @@ Partition::~Partition() {
 std::uint32_t Partition::number() const { return ownership_ == nullptr ? 0 : ownership_->number_; }
 Revision Partition::token() const { return ownership_ == nullptr ? 0 : ownership_->token_; }
 Hold Partition::hold() const { return ownership_ == nullptr ? Hold() : ownership_->guard_.hold(); }
-bool Partition::Valid() const { return ownership_ != nullptr && ownership_->guard_.Valid(); }
+bool Partition::Valid() const {
+  return ownership_ != nullptr && !ownership_->is_invalidated_ && ownership_->guard_.Valid();
+}
 absl::Duration Partition::remaining() const {
-  return ownership_ == nullptr ? absl::ZeroDuration() : ownership_->guard_.remaining();
+  return Valid() ? ownership_->guard_.remaining() : absl::ZeroDuration();
 }
 absl::Status Partition::Extend(DurationArg at_least) const {
   if (ownership_ != nullptr) ownership_->guard_.Extend(at_least).IgnoreError();

@@ -2,6 +2,7 @@
 #ifndef TENURE_GROUPS_OWNERSHIP_H_
 #define TENURE_GROUPS_OWNERSHIP_H_
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <mutex>
@@ -14,6 +15,10 @@
 #include "tenure/mutex.h"
 #include "tenure/session.h"
 #include "tenure/work_group.h"
+
+namespace tenure::client_internal {
+class RunningWork;
+}  // namespace tenure::client_internal
 
 namespace tenure::groups_internal {
 
@@ -31,6 +36,13 @@ class Ownership {
         guard_(std::move(guard)),
         on_work_ended_(std::move(on_work_ended)) {}
 
+  // ---- Defined in work_group.cc, because they need the client's internals
+  // Makes a shutdown wait while this object lives. False if one has begun, so the work must not.
+  bool BeginWork();
+  static void BindWorkToThisThread(const Partition& partition);
+  // True while the cluster certainly keeps the lock, also if the partition is no longer valid.
+  bool IsHeld() const;
+
   // ---- For the member
   std::stop_token lock_lost() const { return guard_.lost(); }
   absl::Status lock_status() const { return guard_.status(); }
@@ -41,8 +53,9 @@ class Ownership {
   void Stop() { stop_.request_stop(); }
   // Releases the lock after the work has ended.
   void Release();
-  // Releases the lock under the running work, and fires both stop tokens.
-  void Lose(absl::Status why);
+  // Makes the partition invalid, and fires both stop tokens. The lock stays held. `why` counts
+  // unless the guard has a reason of its own.
+  void Invalidate(absl::Status why);
   // What the work has passed to Partition::Fail, or OK.
   absl::Status failure() const {
     const std::lock_guard<std::mutex> lock(mutex_);
@@ -57,7 +70,9 @@ class Ownership {
   const std::shared_ptr<Backend> backend_;
   const std::shared_ptr<const client_internal::SessionGroup> sessions_;
   const Session session_;
+  std::shared_ptr<client_internal::RunningWork> work_;  // before guard_, to end after the release
   LockGuard guard_;
+  std::atomic<bool> is_invalidated_ = false;
   absl::AnyInvocable<void()> on_work_ended_;
   std::stop_source stop_;
   std::stop_source lost_;

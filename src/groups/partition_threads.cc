@@ -5,13 +5,14 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/require.h"
+#include "groups/ownership.h"
 
 namespace tenure::groups_internal {
 
-absl::Status PartitionThreads::Run(const WorkGroup& group, WorkOptions options) {
+absl::Status PartitionThreads::Run(Start start, WorkOptions options) {
   const std::stop_callback on_cancel(options.cancel, [this] { leave_.request_stop(); });
   options.cancel = leave_.get_token();
-  group.Run(
+  start(
       std::move(options),
       [this](Partition partition) {
         Send([&](Mail& mail) { mail.granted.push_back(std::move(partition)); });
@@ -51,6 +52,7 @@ void PartitionThreads::StartWork(Partition partition) {
   const auto place = threads_.emplace(threads_.end());
   const auto shared = std::make_shared<Partition>(std::move(partition));
   const absl::Status started = place->Start(loop_, [this, place, shared] {
+    Ownership::BindWorkToThisThread(*shared);
     std::exception_ptr thrown;
     try {
       work_(*shared);

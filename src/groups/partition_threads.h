@@ -12,6 +12,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "base/threads/user_threads.h"
+#include "groups/group_run.h"
 #include "tenure/work_group.h"
 
 namespace tenure::groups_internal {
@@ -21,8 +22,10 @@ class PartitionThreads {
   PartitionThreads(Loop& loop, absl::FunctionRef<void(const Partition&)> work)
       : loop_(loop), work_(work), monitor_(loop) {}
 
+  // Starts the GroupRun.
+  using Start = absl::FunctionRef<void(WorkOptions, GroupRun::WorkFunction, GroupRun::Done)>;
   // Call it once. Rethrows the first exception of `work`.
-  absl::Status Run(const WorkGroup& group, WorkOptions options);
+  absl::Status Run(Start start, WorkOptions options);
 
  private:
   using Threads = std::list<UserThread>;

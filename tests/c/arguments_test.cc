@@ -186,7 +186,7 @@ TEST_F(CArguments, NamesAreBytes) {
   tenure_guard* guard = nullptr;
   ASSERT_EQ(tenure_lock(c_, {"a\0b-and-more", 3}, nullptr, &guard, error()), TENURE_OK);
   EXPECT_TRUE(IsFree("a"));
-  EXPECT_FALSE(c_->coordinator.mutex(std::string("a\0b", 3)).TryLock().ok());
+  EXPECT_FALSE(c_->coordinator.mutex(std::string("a\0b", 3)).TryLock().status().ok());
   tenure_guard_free(guard);
 }
 

@@ -43,7 +43,7 @@ class CTest : public ::testing::Test {
   void Break(const char* name, const tenure_guard* guard) {
     ASSERT_OK(c_->coordinator.BreakLock(name, tenure_guard_token(guard), "it is stuck"));
   }
-  bool IsFree(const char* name) { return c_->coordinator.mutex(name).TryLock().ok(); }
+  bool IsFree(const char* name) { return c_->coordinator.mutex(name).TryLock().status().ok(); }
   // The code of a call, once it is done.
   tenure_code Await(const tenure_call* call) {
     EXPECT_TRUE(tenure_signal_wait(tenure_call_done(call), kPatienceMs));

@@ -231,7 +231,7 @@ TEST(ForkTest, ChildCanOpenItsOwnCoordinator) {
   const Coordinator parents = *OpenLocal();
   EXPECT_TRUE(InChild([] {
     Coordinator own = *OpenLocal();
-    const bool locked = own.mutex("a").Lock().ok();
+    const bool locked = own.mutex("a").Lock().status().ok();
     return locked;
   }));
 }

@@ -172,7 +172,7 @@ TEST_F(LifetimeTest, ShutdownStillReportsAnUnclosedSessionAfterManyFailedSession
   const Guard lost = client_.mutex("a").Lock();
   CutOff();
   for (int i = 0; i < 200; ++i) {
-    ASSERT_FALSE(client_.mutex("b").Lock({.wait = absl::Seconds(1)}).ok());
+    ASSERT_FALSE(client_.mutex("b").Lock({.wait = absl::Seconds(1)}).status().ok());
   }
   EXPECT_FALSE(client_.Shutdown().ok());
   Heal();
@@ -305,7 +305,7 @@ TEST_F(MemberLifetimeTest, ShutdownFreesLocksThatADroppedCoordinatorFailedToRele
     coordinator.backend()->Shutdown();  // so the release and the close below fail
   }
   world_.RunFor(absl::Seconds(1));
-  ASSERT_FALSE(rival_.mutex("a").TryLock().ok());
+  ASSERT_FALSE(rival_.mutex("a").TryLock().status().ok());
   EXPECT_EQ(member().Shutdown(absl::Seconds(20)), absl::OkStatus());
   EXPECT_OK(rival_.mutex("a").TryLock());
 }

@@ -104,7 +104,7 @@ TEST_P(Conformance, L14_TimedOutWaiterIsNotGrantedTheLock) {
   Guard held = one().mutex("a").Lock();
   ASSERT_OK(held);
   for (int i = 0; i < 3; ++i) {
-    EXPECT_FALSE(two().mutex("a").Lock({.wait = absl::Milliseconds(20)}).ok());
+    EXPECT_FALSE(two().mutex("a").Lock({.wait = absl::Milliseconds(20)}).status().ok());
   }
   ASSERT_OK(held->Unlock(kPatience));
   EXPECT_OK(one().mutex("a").Lock({.wait = kPatience}));

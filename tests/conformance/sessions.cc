@@ -176,7 +176,7 @@ TEST_P(Conformance, UnrenewedSessionExpiresAndItsLockGoesToTheWaiter) {
   const std::int64_t ttl_ns = absl::ToInt64Nanoseconds(GetParam().ShortTtl());
   const SessionId session = dead.Get<SessionOpened>(OpenSession{ttl_ns, "dead"}).session;
   const Revision token = dead.Get<LockGranted>(AcquireLock{"a", 0, ""}, session, 1).token;
-  EXPECT_FALSE(one().mutex("a").TryLock().ok());
+  EXPECT_FALSE(one().mutex("a").TryLock().status().ok());
   const Guard next = one().mutex("a").Lock({.wait = kPatience});
   ASSERT_OK(next);
   EXPECT_GT(next->token(), token);

@@ -41,7 +41,8 @@ TEST_P(Conformance, AcquireAllTakesAllLocksOrNone) {
   Awaited<Set> waiting;
   one().AcquireAll({{"a"}, {"b", LockMode::kShared}}, {}, waiting.Callback());
   AwaitWaiters(two(), "b", 1);
-  EXPECT_FALSE(two().mutex("a").TryLock().ok()) << "a later request must not overtake the set";
+  EXPECT_FALSE(two().mutex("a").TryLock().status().ok())
+      << "a later request must not overtake the set";
   EXPECT_OK(b->Unlock(kPatience));
   Set both = waiting.Get();
   ASSERT_OK(both);
@@ -106,7 +107,7 @@ TEST_P(Conformance, LosingOneLockOfASetKeepsTheOthers) {
   EXPECT_FALSE(set->Valid());
   EXPECT_FALSE((*set)[1].Valid());
   EXPECT_TRUE((*set)[0].Valid());
-  EXPECT_FALSE(two().mutex("a").TryLock().ok());
+  EXPECT_FALSE(two().mutex("a").TryLock().status().ok());
   EXPECT_OK(two().mutex("b").Lock({.wait = kPatience}));
   EXPECT_EQ(set->Unlock(kPatience).code(), absl::StatusCode::kNotFound);
   EXPECT_OK(two().mutex("a").Lock({.wait = kPatience}));
@@ -156,7 +157,7 @@ TEST_P(ConformanceWithLeaderKill, HeldAndWaitingLockSetsSurviveTheRaftLeadersDea
   AwaitWaiters(one(), "c", 1);
   fixture().KillLeader();
   EXPECT_TRUE(held->Valid());
-  EXPECT_FALSE(two().mutex("c").TryLock().ok());
+  EXPECT_FALSE(two().mutex("c").TryLock().status().ok());
   EXPECT_FALSE(waiting.IsReady());
   EXPECT_OK(held->Unlock(kPatience));
   const Set next = waiting.Get();
@@ -179,7 +180,7 @@ TEST_P(Conformance, ReentrantOwnerMayHoldALockMoreThanOnce) {
               absl::StatusCode::kFailedPrecondition);
   }
   EXPECT_TRUE(outer->Valid());
-  EXPECT_FALSE(two().mutex("a").TryLock().ok());
+  EXPECT_FALSE(two().mutex("a").TryLock().status().ok());
   EXPECT_EQ(mutex.Lock({.wait = absl::ZeroDuration(), .owner = "another", .reentrant = true})
                 .status()
                 .code(),

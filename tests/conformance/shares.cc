@@ -38,7 +38,8 @@ TEST_P(Conformance, ReadersShareALockAndExcludeAWriter) {
   FencingGate gate;
   EXPECT_OK(gate.Admit(second->fence()));
   EXPECT_OK(gate.Admit(first->fence()));
-  EXPECT_FALSE(two().mutex("a").TryLock().ok()) << "a Mutex of the same name is the same lock";
+  EXPECT_FALSE(two().mutex("a").TryLock().status().ok())
+      << "a Mutex of the same name is the same lock";
   const auto seen = one().shared_mutex("a").Inspect(kPatience);
   ASSERT_OK(seen);
   EXPECT_EQ(seen->shares, 2u);
@@ -289,7 +290,7 @@ TEST_P(ConformanceWithLeaderKill, ReadersAndPermitsSurviveTheLeadersDeath) {
   EXPECT_FALSE(writer.IsReady());
   EXPECT_OK(second->Unlock(kPatience));
   EXPECT_OK(writer.Get());
-  EXPECT_FALSE(two().semaphore("s", 2).Acquire({.wait = absl::ZeroDuration()}).ok());
+  EXPECT_FALSE(two().semaphore("s", 2).Acquire({.wait = absl::ZeroDuration()}).status().ok());
 }
 
 }  // namespace

@@ -302,7 +302,7 @@ TEST_F(EtcdSpaceTest, ClosedSessionsLeaveOnlyRecordsBreaksDelaysTheMetaKeyAndThe
   ASSERT_OK(begun);
   ASSERT_OK(client.idempotency("s").Execute("done", "f", [](Attempt&) { return "result"; }));
   ASSERT_OK(other.BreakLock("broken", broken->token(), "stuck"));
-  EXPECT_FALSE(other.mutex("held").TryLock().ok());
+  EXPECT_FALSE(other.mutex("held").TryLock().status().ok());
   Awaited<absl::StatusOr<LockGuard>> waiter;
   other.mutex("held").Lock({}, waiter.Callback());
   ASSERT_TRUE(AwaitWaiting(client.mutex("held"), 1));

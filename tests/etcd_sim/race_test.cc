@@ -183,7 +183,7 @@ TEST_F(BusyFolder, TryThatTimesOutWhileItIsChosenLeaves) {
                   absl::StrContains(sent.bytes, "jobs!");
          },
          {Fate::kLost});
-  EXPECT_FALSE(a_.mutex("jobs").TryLock().ok());
+  EXPECT_FALSE(a_.mutex("jobs").TryLock().status().ok());
   EndAlways();
   world.RunFor(absl::Seconds(2));
   EXPECT_THAT(Claims(), IsEmpty());
@@ -197,7 +197,7 @@ TEST_F(BusyFolder, TryThatIsDeniedWhileItIsChosenLeaves) {
                 absl::StrContains(sent.bytes, "jobs!");
        },
        {Fate::kDenied});
-  EXPECT_FALSE(a_.mutex("jobs").TryLock().ok());
+  EXPECT_FALSE(a_.mutex("jobs").TryLock().status().ok());
   world.RunFor(absl::Seconds(2));
   EXPECT_THAT(Claims(), IsEmpty());
 }

@@ -61,10 +61,7 @@ TEST(FailuresTest, GroupsOfOnePartitionSpreadOnceTheirMembersAreSteady) {
     for (int group = 0; group < 12; ++group) {
       WorkGroup(scene.admin(), absl::StrCat("job", group))
           .Run(
-              {.partitions = 1,
-               .value = host,
-               .drain_timeout = absl::ZeroDuration(),
-               .cancel = leave.get_token()},
+              {.partitions = 1, .value = host, .cancel = leave.get_token()},
               [&](Partition partition) { owned.push_back(std::move(partition)); },
               [](const absl::Status& status) { EXPECT_OK(status); });
     }
@@ -77,12 +74,16 @@ TEST(FailuresTest, GroupsOfOnePartitionSpreadOnceTheirMembersAreSteady) {
     return counts;
   };
   EXPECT_THAT(groups_by_host(), ElementsAre(::testing::Pair("a", 12)));
-  scene.world.RunFor(absl::Minutes(1));
+  const auto end_stopped_work = [&] {
+    std::erase_if(owned, [](const Partition& each) { return each.stop().stop_requested(); });
+    return false;
+  };
+  scene.world.RunUntil(end_stopped_work, absl::Minutes(1));
   const auto some = ::testing::AllOf(::testing::Ge(2), ::testing::Le(7));
   EXPECT_THAT(groups_by_host(), ElementsAre(::testing::Pair("a", some), ::testing::Pair("b", some),
                                             ::testing::Pair("c", some)));
   leave.request_stop();
-  scene.world.RunFor(absl::Seconds(1));
+  scene.world.RunUntil(end_stopped_work, absl::Seconds(1));
 }
 
 TEST(FailuresTest, WhatExceedsAllLimitsHasNoOwnerAndTheDescriptionSaysWhy) {

@@ -116,17 +116,16 @@ TEST(RebalanceTest, AnIdleGroupSendsNoMoreThanIdleSessionsDo) {
             without.second * 11 / 10);  // a read would need a round of heartbeats
 }
 
-TEST(RebalanceTest, AMemberThatHoldsOnToItsPartitionsDelaysOnlyThoseAndLosesThem) {
+TEST(RebalanceTest, AMemberThatHoldsOnToItsPartitionsDelaysOnlyThoseUntilItsWorkEnds) {
   GroupScene scene(12);
-  const Worker& stubborn =
-      scene.Join({.drain_timeout = absl::Seconds(30)}, absl::InfiniteDuration());
+  Worker& stubborn = scene.Join({.drain_timeout = absl::Seconds(30)}, absl::InfiniteDuration());
   scene.Join();
   scene.Settle();
   const Worker& late = scene.Join();
   scene.Settle();
   EXPECT_THAT(late.Owned(), SizeIs(2));
-  scene.world.RunFor(absl::Seconds(30));
-  EXPECT_TRUE(scene.Balanced(0));
+  scene.world.RunFor(absl::Minutes(5));
+  EXPECT_THAT(late.Owned(), SizeIs(2));
   int overdue = 0;
   for (const Worker::Job& job : stubborn.jobs) {
     if (job.partition.Valid()) continue;
@@ -136,6 +135,51 @@ TEST(RebalanceTest, AMemberThatHoldsOnToItsPartitionsDelaysOnlyThoseAndLosesThem
                 ::testing::ContainsRegex("ABORTED.*went on for 30s"));
   }
   EXPECT_EQ(overdue, 2);
+  ASSERT_THAT(stubborn.errors, SizeIs(2));
+  EXPECT_THAT(stubborn.errors[0].ToString(),
+              ::testing::HasSubstr("moves only when that work has ended"));
+  stubborn.jobs.remove_if([](const Worker::Job& job) { return !job.partition.Valid(); });
+  scene.Settle();
+  EXPECT_TRUE(scene.Balanced(0));
+}
+
+TEST(RebalanceTest, OverduePartitionMovesAtItsHoldLimitOrAfterABreak) {
+  for (const bool breaks : {false, true}) {
+    GroupScene scene(1);
+    Worker& hung = scene.Join({.hold_limit = breaks ? absl::InfiniteDuration() : absl::Minutes(1)},
+                              absl::InfiniteDuration());
+    scene.Settle();
+    const Worker& next = scene.Join();
+    hung.leave.request_stop();
+    scene.world.RunFor(absl::Seconds(50));
+    EXPECT_EQ(hung.result, absl::OkStatus()) << "`done` does not wait for overdue work";
+    EXPECT_THAT(next.Owned(), SizeIs(0));
+    if (breaks) {
+      ASSERT_OK(
+          scene.admin().BreakLock("groups/g:0", hung.jobs.front().partition.token(), "hangs"));
+    }
+    scene.world.RunFor(absl::Seconds(10));
+    EXPECT_THAT(next.Owned(), SizeIs(1));
+    EXPECT_THAT(hung.errors, SizeIs(1)) << "`on_error` does not run after `done`";
+    EXPECT_EQ(hung.jobs.front().partition.session().state(), SessionState::kClosed);
+  }
+}
+
+TEST(RebalanceTest, MemberThatLeftForTheGraceJoinsAgainBesideItsHungWork) {
+  GroupScene scene(4);
+  Worker& worker = scene.Join({}, absl::InfiniteDuration());
+  scene.Settle();
+  scene.world.network().Isolate(*worker.node);
+  ASSERT_TRUE(scene.world.RunUntil([&] { return worker.Owned().empty(); }, kTtl));
+  scene.world.network().MendAll();
+  worker.jobs.resize(1);
+  scene.world.RunFor(absl::Minutes(1));
+  EXPECT_THAT(worker.Owned(), SizeIs(3));
+  EXPECT_EQ(scene.group().Describe()->owners.at(worker.jobs.front().partition.number()).token,
+            worker.jobs.front().partition.token());
+  worker.jobs.pop_front();
+  scene.Settle();
+  EXPECT_THAT(worker.Owned(), SizeIs(4));
 }
 
 TEST(RebalanceTest, APausedMemberDelaysNoMoveBetweenOthersAndJoinsAgainAfterItsLease) {

@@ -117,7 +117,7 @@ TEST_F(K8sBackend, TrySaysHowLongToWatchAStaleHolderButTrustsNoWallClock) {
     EXPECT_THAT(refusal, FailsWith(absl::StatusCode::kAborted, "stopped renewing"));
     if (dies) Let("a", "", kLost);
     world_.RunFor(RetryAfter(refusal));
-    EXPECT_EQ(mutex.TryLock().ok(), dies);
+    EXPECT_EQ(mutex.TryLock().status().ok(), dies);
   }
 }
 
@@ -194,7 +194,7 @@ TEST_F(K8sBackend, PolicyThatAnswersLikeAConflictIsNotFlooded) {
   Let("a", "put", {.refusal = 422, .body = R"({"message": "Leases need a label"})"});
   EXPECT_THAT(a_.election("e").Campaign(), FailsWith(kDenied, "need a label"));
   Let("a", "put", {.refusal = 409});
-  EXPECT_FALSE(a_.election("e").Campaign({.wait = Seconds(10)}).ok());
+  EXPECT_FALSE(a_.election("e").Campaign({.wait = Seconds(10)}).status().ok());
   EXPECT_LT(TakeRequests().size(), 80u) << "two requests for each try, in 20 s";
 }
 

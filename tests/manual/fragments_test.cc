@@ -239,7 +239,7 @@ TEST(ManualFragment, PaymentEndpointChargesOnceAndStopsWithItsMember) {
 #include "blocks/stop_server_then_member.inc"
   stopped.IgnoreError();  // a sole member in memory reports that its state is gone
   server->Wait();
-  EXPECT_FALSE(mutex.TryLock().ok());
+  EXPECT_FALSE(mutex.TryLock().status().ok());
 }
 
 }  // namespace

@@ -242,13 +242,14 @@ TEST_F(MetricsTest, ClientCountsTheCallsThatItRefusesForOverload) {
 TEST_F(MetricsTest, ClientCountsWaitsThatEndWithoutAGrant) {
   Mutex wanted = Open(world_.AddNode("other")).mutex("a");
   const LockGuard guard = client_.mutex("a").Lock().value();
-  EXPECT_FALSE(wanted.Lock({.wait = absl::ZeroDuration()}).ok());
-  EXPECT_FALSE(wanted.Lock({.wait = absl::Seconds(1)}).ok());
+  EXPECT_FALSE(wanted.Lock({.wait = absl::ZeroDuration()}).status().ok());
+  EXPECT_FALSE(wanted.Lock({.wait = absl::Seconds(1)}).status().ok());
   std::stop_source cancel;
   world_.After(absl::Seconds(1), [&cancel] { cancel.request_stop(); });
-  EXPECT_FALSE(wanted.Lock({.cancel = cancel.get_token()}).ok());
+  EXPECT_FALSE(wanted.Lock({.cancel = cancel.get_token()}).status().ok());
   for (int i = 0; i < 3; ++i) Kill(i);
-  EXPECT_FALSE(Open(world_.AddNode("late")).mutex("a").Lock({.wait = absl::Seconds(1)}).ok());
+  EXPECT_FALSE(
+      Open(world_.AddNode("late")).mutex("a").Lock({.wait = absl::Seconds(1)}).status().ok());
   Settle();
   EXPECT_EQ(Get("tenure_client_requests_refused_total", Of("lock", "busy")), 2);
   EXPECT_EQ(Get("tenure_client_requests_refused_total", Of("lock", "cancelled")), 1);

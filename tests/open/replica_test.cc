@@ -262,7 +262,7 @@ TEST_F(ReplicaTest, StartInOrderPassesEachProbeAndGrantsOnlyAfterInit) {
     const Readiness held_back = AwaitReason(i, "`tenure init` ends this wait");
     EXPECT_FALSE(held_back.can_grant || held_back.passes_probe);
   }
-  EXPECT_FALSE(replicas_[0].coordinator().mutex("a").TryLock().ok());
+  EXPECT_FALSE(replicas_[0].coordinator().mutex("a").TryLock().status().ok());
 
   ASSERT_OK(replicas_[3].coordinator().InitCluster());
   const absl::StatusOr<LockGuard> guard = replicas_[3].coordinator().mutex("a").TryLock();

@@ -70,7 +70,7 @@ absl::StatusOr<std::unique_ptr<Member>> StartWithExplicitTransport(const std::st
 }
 
 bool Locks(const Coordinator& coordinator, const std::string& name) {
-  return coordinator.mutex(name).Lock({.wait = kPatience}).ok();
+  return coordinator.mutex(name).Lock({.wait = kPatience}).status().ok();
 }
 
 bool IsForkError(const absl::Status& status) {

@@ -175,7 +175,7 @@ TEST_F(TransportChoiceTest, Http2MemberAndClientLeaveClosedStandardStreamsFree) 
                                      .assert_new = true,
                                      .transport = TransportKind::kHttp2});
     const absl::StatusOr<Coordinator> client = Open("tenure://" + address);
-    const bool locks = client.value().mutex("a").Lock({.wait = kPatience}).ok();
+    const bool locks = client.value().mutex("a").Lock({.wait = kPatience}).status().ok();
     const bool free = fcntl(STDIN_FILENO, F_GETFD) < 0 && fcntl(STDOUT_FILENO, F_GETFD) < 0 &&
                       fcntl(STDERR_FILENO, F_GETFD) < 0;
     _exit(locks && free ? 0 : 1);

@@ -48,3 +48,11 @@ echo "The headers for any compiler"
 strict=(-Wall -Wextra -Wpedantic -Werror -Iinclude -fsyntax-only)
 gcc-12 -std=c99 "${strict[@]}" -x c - <<<'#include "tenure/c.h"'
 g++-12 -std=c++17 "${strict[@]}" -x c++ - <<<'#include "tenure/cxx17.h"'
+
+echo "A temporary guard gets an error that says what to write"
+habit='void F(const tenure::Mutex& m) { if (m.TryLock().ok()) {} }'
+refused KeepTheGuardInAVariableOrCallWithLock c++ -std=c++20 -Iinclude -fsyntax-only -include tenure/mutex.h -x c++ - <<<"$habit"
+habit='void F(const tenure::cxx17::Coordinator& c) { if (c.Lock("a").ok()) {} }'
+for compiler in g++-12 clang++-14; do
+  refused KeepTheGuardInAVariable $compiler -std=c++17 -Iinclude -fsyntax-only -include tenure/cxx17.h -x c++ - <<<"$habit"
+done

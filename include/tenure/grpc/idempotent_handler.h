@@ -150,13 +150,14 @@ class IdempotentReactor final : public ::grpc::ServerUnaryReactor {
     }
     if (std::optional<::grpc::Status> refusal = call_.Refusal()) return Finish(*refusal);
     if (!call_.has_key()) return RunHandler();
-    store.Begin(call_.key(), fingerprint, call_.HowToBegin(cancel_),
-                [this](absl::StatusOr<Begun> begun) {
-                  if (std::optional<::grpc::Status> answer = call_.AnswerWithoutHandler(begun))
-                    return Finish(*answer);
-                  attempt_ = std::move(begun->attempt);
-                  RunHandler();
-                });
+    store.Begin(
+        call_.key(), fingerprint, call_.HowToBegin(cancel_), [this](absl::StatusOr<Begun> begun) {
+          begun = client_internal::AsWork(std::move(begun), client_internal::WorkRuns::kAnywhere);
+          if (std::optional<::grpc::Status> answer = call_.AnswerWithoutHandler(begun))
+            return Finish(*answer);
+          attempt_ = std::move(begun->attempt);
+          RunHandler();
+        });
   }
 
  private:

@@ -28,7 +28,7 @@ namespace tenure::http {
 // statement has ended the handler's transaction.
 //
 // Without a `database`, a response above 64 KiB is sent once, and its retries get 500. The client
-// gets its response even if the cluster cannot store it, as after Shutdown or a long outage. A
+// gets its response even if the cluster cannot store it, as after a long outage. A
 // retry then runs `handler` again, and Response::cause says why.
 //
 // If the cluster is down, the call blocks for 5 s. A replay from the `database` does not wait,

@@ -5,11 +5,14 @@
 
 #include "tenure/internal/toolchain.h"
 
+#include <optional>
 #include <type_traits>
 #include <utility>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "tenure/command.h"
 #include "tenure/errors.h"
 
 namespace tenure {
@@ -18,8 +21,9 @@ class LockGuard;
 
 namespace client_internal {
 
-// Releases the lock after its function has run. An error if the lock was lost meanwhile.
-absl::Status UnlockAfterFunction(LockGuard& guard);
+// Runs `function`, and then releases the lock, which `guard` holds in `mode`. An error if the lock
+// was lost meanwhile. kCancelled, without a run, if a shutdown has begun.
+absl::Status RunAndUnlock(LockGuard& guard, LockMode mode, absl::FunctionRef<void()> function);
 
 template <typename T>
 struct WithStatus {
@@ -41,7 +45,7 @@ absl::Status StatusOf(const absl::StatusOr<T>& result) {
 }
 
 template <typename Guard, typename Function>
-auto RunUnderLock(absl::StatusOr<Guard> guard, Function& function) {
+auto RunUnderLock(absl::StatusOr<Guard> guard, LockMode mode, Function& function) {
   const auto run = [&] {
     if constexpr (std::is_invocable_v<Function&, const Guard&>) {
       return function(std::as_const(*guard));
@@ -52,14 +56,14 @@ auto RunUnderLock(absl::StatusOr<Guard> guard, Function& function) {
   using Result = typename WithStatus<decltype(run())>::Type;
   if (!guard.ok()) return Result(guard.status());
   if constexpr (std::is_void_v<decltype(run())>) {
-    run();
-    return UnlockAfterFunction(*guard);
+    return RunAndUnlock(*guard, mode, run);
   } else {
-    Result result = run();
-    absl::Status kept = UnlockAfterFunction(*guard);
-    if (kept.ok()) return result;
+    std::optional<Result> result;
+    absl::Status kept = RunAndUnlock(*guard, mode, [&] { result.emplace(run()); });
+    if (kept.ok()) return *std::move(result);
+    if (!result.has_value() || result->ok()) return Result(std::move(kept));
     // A failure may be a consequence of the loss, so Execute must not store it.
-    return Result(result.ok() ? std::move(kept) : WithOwnershipLost(StatusOf(result)));
+    return Result(WithOwnershipLost(StatusOf(*result)));
   }
 }
 

@@ -236,8 +236,9 @@ inline absl::StatusOr<std::string> Driver::Execute(const IdempotencyStore& store
   const Key whole_key{store.scope(), key, fingerprint};
   if (Cell stored = LookUp(whole_key); stored.ok() && stored->has_value())
     return **std::move(stored);
-  const absl::StatusOr<Begun> begun =
-      store.Begin(key, fingerprint, {.wait = wait, .retention = absl::Seconds(1)});
+  const absl::StatusOr<Begun> begun = client_internal::AsWork(
+      store.Begin(key, fingerprint, {.wait = wait, .retention = absl::Seconds(1)}),
+      client_internal::WorkRuns::kOnThisThread);
   if (begun.ok() && begun->state == Begun::State::kDone) return begun->outcome.result;
   // The cluster may be down, or know another caller or fingerprint. None of that hides an outcome.
   return RunOnce(whole_key, [&]() -> absl::StatusOr<std::string> {

@@ -125,7 +125,7 @@ class HandleCore {
            absl::AnyInvocable<void(absl::StatusOr<Guard>) &&>&& done) const {
     const CallPtr request =
         NewCall(std::move(wanted), wait, DeliverGrant<Guard>{std::move(done), NewOrigin(cancel)});
-    request->thread = BlockingCaller::Take();
+    request->SetCaller(BlockingCaller::Take());
     request->hold_limit = hold_limit;
     Start(request, cancel);
   }

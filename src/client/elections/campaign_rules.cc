@@ -32,10 +32,11 @@ CampaignRules::CampaignRules(const HandleCore& core, const CampaignOptions& opti
       WaitWatch::Of(*core.group(), core.shared_backend())->Subscribe(report, Campaign{core.name()});
 }
 
-std::shared_ptr<LeaderTerm> CampaignRules::BeginTerm(const Leadership& leadership) {
+std::shared_ptr<LeaderTerm> CampaignRules::BeginTerm(const Leadership& leadership,
+                                                     LeaderTerm::Work work) {
   backoff_.Reset();
   term_began_ = core_.loop().Now();
-  return LeaderTerm::Watch(leadership, stop(), options_.drain_timeout, reporter_);
+  return LeaderTerm::Watch(leadership, work, stop(), options_.drain_timeout, reporter_);
 }
 
 absl::Duration CampaignRules::PauseAfterTerm() const {

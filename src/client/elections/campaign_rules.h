@@ -31,7 +31,7 @@ class CampaignRules {
 
   // The token that ends the run. It fires on options.cancel, and on the coordinator's shutdown.
   std::stop_token stop() const { return stop_.token(); }
-  std::shared_ptr<LeaderTerm> BeginTerm(const Leadership& leadership);
+  std::shared_ptr<LeaderTerm> BeginTerm(const Leadership& leadership, LeaderTerm::Work work);
   // How long to pause before the next campaign, once the last term has ended.
   absl::Duration PauseAfterTerm() const;
   // Returns the pause after a campaign that failed with `why`, and reports `why` to `on_error`.

@@ -58,11 +58,12 @@ void Campaigning::Campaign() {
 void Campaigning::OnAnswer(absl::StatusOr<Leadership> answer) {
   if (answer.ok()) {
     // The next campaign starts when `lead_` has returned, and `again` was called or dropped.
-    const std::shared_ptr<void> term(
-        nullptr, [self = shared_from_this(), watch = rules_.BeginTerm(*answer)](void*) {
-          watch->ReportLoss();
-          self->PostCampaign(/*after_term=*/true);
-        });
+    const auto watch = rules_.BeginTerm(*answer, LeaderTerm::Work::kAnywhere);
+    const std::shared_ptr<void> term(nullptr, [self = shared_from_this(), watch](void*) {
+      watch->ReportLoss();
+      self->PostCampaign(/*after_term=*/true);
+    });
+    if (!watch->may_begin()) return;
     thrown_ = RunCatching("the leader's function", [&] {
       lead_(*std::move(answer), [again = term]() mutable { again.reset(); });
     });

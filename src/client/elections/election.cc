@@ -1,5 +1,6 @@
 #include "tenure/election.h"
 
+#include <algorithm>
 #include <atomic>
 #include <memory>
 #include <optional>
@@ -26,6 +27,7 @@ using client_internal::RunCallback;
 namespace {
 
 using Done = client_internal::StatusDone;
+using TermWork = client_internal::LeaderTerm::Work;
 
 }  // namespace
 
@@ -67,7 +69,8 @@ bool Leadership::Valid() const {
   return held() != nullptr && state_->lead.owned() && grant_->Valid();
 }
 absl::Duration Leadership::remaining() const {
-  return Valid() ? grant_->remaining() : absl::ZeroDuration();
+  if (!Valid()) return absl::ZeroDuration();
+  return std::min(grant_->remaining(), state_->UntilDrained(grant_->core()->loop().Now()));
 }
 absl::Status Leadership::Extend(DurationArg at_least) const {
   if (held() != nullptr) grant_->Extend(at_least).IgnoreError();
@@ -171,7 +174,7 @@ void Leadership::HandOver(const Candidate& candidate, DurationArg timeout, Done 
 
 const std::string& Election::name() const { return HandleCore::Of(core_)->name(); }
 
-absl::StatusOr<Leadership> Election::Campaign(CampaignOptions options) const {
+Held<Leadership> Election::Campaign(CampaignOptions options) const {
   return client_internal::Await<Leadership>(
       core_, [&](auto done) { Campaign(std::move(options), std::move(done)); });
 }
@@ -195,6 +198,10 @@ void Election::Campaign(CampaignOptions options, CampaignCallback done) const {
 
 absl::Status Election::Run(const CampaignOptions& options,
                            absl::FunctionRef<void(Leadership&)> lead) const {
+  return RunTerms(options, lead, /*has_work=*/true);
+}
+absl::Status Election::RunTerms(const CampaignOptions& options,
+                                absl::FunctionRef<void(Leadership&)> lead, bool has_work) const {
   const std::shared_ptr<HandleCore> core = HandleCore::Of(core_);
   if (absl::Status refusal = client_internal::CampaignRules::Check(*core, options); !refusal.ok())
     return refusal;
@@ -205,9 +212,10 @@ absl::Status Election::Run(const CampaignOptions& options,
     absl::StatusOr<Leadership> leadership = Campaign(options);
     if (leadership.ok()) {
       {
-        Leadership own = *std::move(leadership);  // its destructor resigns
-        const std::shared_ptr<client_internal::LeaderTerm> term = rules.BeginTerm(own);
-        lead(own);
+        const std::shared_ptr<client_internal::LeaderTerm> term =
+            rules.BeginTerm(*leadership, has_work ? TermWork::kOnThisThread : TermWork::kNone);
+        Leadership own = *std::move(leadership);  // its destructor resigns, before the term ends
+        if (term->may_begin()) lead(own);
         term->ReportLoss();
       }
       if (absl::Status refusal = core->Refusal(); !refusal.ok())

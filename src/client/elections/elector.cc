@@ -147,15 +147,16 @@ class Elector::Core : public std::enable_shared_from_this<Core> {
       const client_internal::EitherStop round(round_.get_token(), worker_.ending());
       lock.unlock();
       Sleep(std::max(stay_out, PauseAfterTerm()), round.token());
-      const absl::Status ended =
-          election_.Run({.value = options_.value,
-                         .priority = options_.priority,
-                         .cancel = round.token(),
-                         .drain_timeout = options_.drain_timeout,
-                         .restart_delay = options_.restart_delay,
-                         .on_error = [this](const absl::Status& error) { worker_.Report(error); },
-                         .hold_limit = options_.hold_limit},
-                        [this](Leadership& leadership) { Lead(leadership); });
+      const absl::Status ended = election_.RunTerms(
+          {.value = options_.value,
+           .priority = options_.priority,
+           .cancel = round.token(),
+           .drain_timeout = options_.drain_timeout,
+           .restart_delay = options_.restart_delay,
+           .on_error = [this](const absl::Status& error) { worker_.Report(error); },
+           .hold_limit = options_.hold_limit},
+          [this](Leadership& leadership) { Lead(leadership); },
+          /*has_work=*/lead_ != nullptr || options_.on_start || options_.on_stop);
       if (absl::IsCancelled(ended) || absl::IsInvalidArgument(ended)) return worker_.Fail(ended);
       worker_.Report(ended);
       if (!ended.ok()) Sleep(kPauseAfterRefusal, round.token());

@@ -2,6 +2,7 @@
 #ifndef TENURE_CLIENT_ELECTIONS_LEAD_STATE_H_
 #define TENURE_CLIENT_ELECTIONS_LEAD_STATE_H_
 
+#include <algorithm>
 #include <atomic>
 #include <optional>
 #include <stop_token>
@@ -32,8 +33,9 @@ class LeadState {
  public:
   explicit LeadState(std::stop_token session_expiring) : expiring(std::move(session_expiring)) {}
 
-  // Session::expiring() at the start of the term. A later renewal does not undo its stop request.
-  const std::stop_token expiring;
+  // Session::expiring() at the start of the term. A later renewal does not undo its stop request. A
+  // term without work clears it before the first StopOf().
+  std::stop_token expiring;
   Ownership lead;
   // Only one Proclaim may be in flight, so that a delayed Proclaim cannot overwrite a newer value.
   std::atomic<bool> proclaiming{false};
@@ -45,6 +47,18 @@ class LeadState {
   void set_value(std::string value) {
     const ScopedLock lock(mutex_);
     value_ = std::move(value);
+  }
+
+  // Notes that a drain timeout ends the term `timeout` after `now`, unless an earlier one does.
+  void NoteDrain(Instant now, absl::Duration timeout) {
+    const ScopedLock lock(mutex_);
+    if (timeout >= UntilDrainedLocked(now)) return;
+    drain_began_ = now;
+    drain_timeout_ = timeout;
+  }
+  absl::Duration UntilDrained(Instant now) const {
+    const ScopedLock lock(mutex_);
+    return UntilDrainedLocked(now);
   }
 
   // Returns the token for Leadership::stop(). The token fires when the grant is lost, the session
@@ -75,7 +89,13 @@ class LeadState {
   }
 
  private:
+  absl::Duration UntilDrainedLocked(Instant now) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    return std::max(drain_timeout_ - now.HolderElapsed(drain_began_), absl::ZeroDuration());
+  }
+
   mutable AnnotatedMutex mutex_;
+  Instant drain_began_ ABSL_GUARDED_BY(mutex_);
+  absl::Duration drain_timeout_ ABSL_GUARDED_BY(mutex_) = absl::InfiniteDuration();
   std::string value_ ABSL_GUARDED_BY(mutex_);
   absl::AnyInvocable<void()> watcher_ ABSL_GUARDED_BY(mutex_);
   std::stop_source stop_;

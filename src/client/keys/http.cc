@@ -73,7 +73,7 @@ class AsyncExchange : public std::enable_shared_from_this<AsyncExchange> {
     internal::WarnIfMisplaced(coordinator, client_internal::HandleRefusal(
                                                client_internal::SessionsOf(coordinator).get()));
     exchange_.Begin(coordinator, [self = shared_from_this()](absl::StatusOr<Begun> begun) {
-      self->OnBegun(std::move(begun));
+      self->OnBegun(AsWork(std::move(begun), client_internal::WorkRuns::kAnywhere));
     });
   }
 

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <cstdlib>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -20,6 +21,8 @@
 #include "client/errors/durations.h"
 #include "client/keys/attempt_session.h"
 #include "client/session/grant.h"
+#include "client/session/lock_scope.h"
+#include "client/session/running_work.h"
 #include "tenure/errors.h"
 #include "tenure/internal/stored_failure.h"
 #include "tenure/mutex.h"
@@ -81,13 +84,19 @@ class client_internal::AttemptCore {
 
   // Abandons the attempt in the background. If an outcome is in flight, the attempt is abandoned
   // only if that outcome is refused.
-  void Drop() const {
-    if (!progress->attempt.GiveUp()) return;
-    grant.core()->Start(
-        progress->EndOf({scope, grant.name(), grant.token(), Outcome::kAbandoned, ""}));
+  void Drop() {
+    if (progress->attempt.GiveUp()) {
+      grant.core()->Start(
+          progress->EndOf({scope, grant.name(), grant.token(), Outcome::kAbandoned, ""}));
+    }
+    EndWork();
+  }
+  void EndWork() {
+    if (work.has_value()) work->End();
   }
 
   Grant grant;
+  std::optional<RunningWork> work;  // set before a user's function gets the attempt
   const std::string scope;
   const std::uint64_t number;
   const std::string point;
@@ -96,6 +105,23 @@ class client_internal::AttemptCore {
 
 const client_internal::SessionCore& client_internal::SessionOfAttempt(const Attempt& attempt) {
   return *AttemptCore::Of(attempt)->grant.core();
+}
+
+bool client_internal::BeginWork(const Attempt& attempt, WorkRuns runs) {
+  AttemptCore& core = *AttemptCore::Of(attempt);
+  const ThreadNumber thread = runs == WorkRuns::kOnThisThread ? ThisThreadNumber() : 0;
+  return core.work.emplace(core.grant, thread).may_begin();
+}
+
+void client_internal::BindWorkToThisThread(const Attempt& attempt) {
+  std::optional<RunningWork>& work = AttemptCore::Of(attempt)->work;
+  if (work.has_value()) work->BindToThisThread();
+}
+
+absl::StatusOr<Begun> client_internal::AsWork(absl::StatusOr<Begun> begun, WorkRuns runs) {
+  if (begun.ok() && begun->state == Begun::State::kStarted && !BeginWork(begun->attempt, runs))
+    return ShutDownStatus();
+  return begun;
 }
 
 namespace {
@@ -291,7 +317,10 @@ void Attempt::Finish(Outcome outcome, std::string response, DurationArg timeout,
                   weak = std::weak_ptr(core_)](const client_internal::SessionPtr& session,
                                                const absl::StatusOr<Reply>& answer) {
     if (answer.ok() && answer->code == ReplyCode::kOk) {
-      if (const auto core = weak.lock()) core->grant.MarkReleased();  // so lost() never fires
+      if (const auto core = weak.lock()) {
+        core->grant.MarkReleased();  // so lost() never fires
+        core->EndWork();
+      }
       return;
     }
     const bool refused = answer.ok() ? answer->code == ReplyCode::kInvalid
@@ -343,7 +372,7 @@ struct DeliverBegun {
     if (session != nullptr && begin != nullptr && IsTransientConflict(why)) {
       if (call.sequence() == 0) {
         // The session has refused the Begin without sending it, because the calling thread holds
-        // BeginOptions::lock in shared mode. Read the key anyway: a stored outcome needs no lock.
+        // BeginOptions::lock. Read the key anyway: a stored outcome needs no lock.
         ReadOutcome(session, *begin, client_internal::kTryTimeout, why);
         return true;
       }
@@ -465,7 +494,7 @@ void Ask(const std::shared_ptr<HandleCore>& core, Operation asked, absl::Duratio
   const client_internal::CallPtr call = client_internal::NewCall(
       std::move(asked), wait,
       DeliverBegun{std::move(done), HandleCore::Of(core)->NewOrigin(cancel)});
-  call->thread = client_internal::BlockingCaller::Take();
+  call->SetCaller(client_internal::BlockingCaller::Take());
   HandleCore::Of(core)->Start(call, std::move(cancel));
 }
 
@@ -590,16 +619,21 @@ void IdempotencyStore::Begin(TextArg key, TextArg fingerprint, BeginOptions opti
 absl::StatusOr<std::string> IdempotencyStore::Execute(
     TextArg key, TextArg fingerprint, absl::FunctionRef<absl::StatusOr<std::string>(Attempt&)> fn,
     ExecuteOptions options) const {
-  absl::StatusOr<Begun> begun = Begin(key, fingerprint, BeginOptionsOf(options));
+  const std::string lock = options.lock;
+  absl::StatusOr<Begun> begun = AsWork(Begin(key, fingerprint, BeginOptionsOf(options)),
+                                       client_internal::WorkRuns::kOnThisThread);
   if (!begun.ok()) return begun.status();
   if (begun->state == Begun::State::kDone) return std::move(begun->outcome.result);
   if (begun->state == Begun::State::kInProgress) {
     return StillAttempted(key, options.wait, begun->progress);
   }
-  const absl::Duration store_timeout = begun->attempt.core_->StoreTimeout();
+  const std::shared_ptr<client_internal::AttemptCore> core = begun->attempt.core_;
+  std::optional<client_internal::LockScope> under_lock;
+  if (!lock.empty()) under_lock.emplace(core->grant, lock, LockMode::kExclusive);
   absl::StatusOr<std::string> result = fn(begun->attempt);
   if (!result.ok() && !Stores(options, result.status())) return result;  // abandons the attempt
-  const absl::Status stored = client_internal::StoreResult(begun->attempt, result, store_timeout);
+  const absl::Status stored =
+      client_internal::StoreResult(begun->attempt, result, core->StoreTimeout());
   if (!stored.ok()) return RanAndNotStored(stored);
   return result;
 }
@@ -610,7 +644,9 @@ void IdempotencyStore::Execute(TextArg key, TextArg fingerprint,
   BeginOptions begin = BeginOptionsOf(options);
   AskToBegin(core_, key, fingerprint, std::move(begin),
              [key = std::string(key), fn = std::move(fn), options = std::move(options),
-              done = std::move(done)](absl::StatusOr<Begun> begun) mutable {
+              done = std::move(done)](absl::StatusOr<Begun> answer) mutable {
+               absl::StatusOr<Begun> begun =
+                   AsWork(std::move(answer), client_internal::WorkRuns::kAnywhere);
                if (!begun.ok()) return std::move(done)(begun.status());
                if (begun->state == Begun::State::kDone) {
                  return std::move(done)(std::move(begun->outcome.result));

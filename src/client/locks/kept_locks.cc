@@ -112,7 +112,7 @@ KeptLocks::KeptLocks(Coordinator coordinator, KeptLocksOptions options) {
     core_ = std::make_shared<Core>(std::move(coordinator), options);
 }
 
-absl::StatusOr<LockGuard> KeptLocks::Lock(TextArg name, LockOptions options) const {
+Held<LockGuard> KeptLocks::Lock(TextArg name, LockOptions options) const {
   if (absl::Status refusal = Core::Refusal(core_.get()); !refusal.ok()) return refusal;
   // A blocking call on the Loop is refused even if the lock is kept. Otherwise that mistake would
   // show only now and then.

@@ -156,8 +156,8 @@ absl::StatusOr<LockSetGuard> Ask(const client_internal::HandleCore& handle,
 
 }  // namespace
 
-absl::StatusOr<LockSetGuard> Coordinator::AcquireAll(std::vector<LockInSet> locks,
-                                                     AcquireAllOptions options) const {
+Held<LockSetGuard> Coordinator::AcquireAll(std::vector<LockInSet> locks,
+                                           AcquireAllOptions options) const {
   return Ask({"", core_}, std::move(locks), std::move(options));
 }
 void Coordinator::AcquireAll(std::vector<LockInSet> locks, AcquireAllOptions options,
@@ -165,8 +165,8 @@ void Coordinator::AcquireAll(std::vector<LockInSet> locks, AcquireAllOptions opt
   Ask({"", core_}, std::move(locks), std::move(options), std::move(done));
 }
 
-absl::StatusOr<LockSetGuard> Session::AcquireAll(std::vector<LockInSet> locks,
-                                                 AcquireAllOptions options) const {
+Held<LockSetGuard> Session::AcquireAll(std::vector<LockInSet> locks,
+                                       AcquireAllOptions options) const {
   return Ask({"", core_}, std::move(locks), std::move(options));
 }
 void Session::AcquireAll(std::vector<LockInSet> locks, AcquireAllOptions options,

@@ -6,9 +6,12 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/require.h"
 #include "client/core/handle_core.h"
 #include "client/core/observer_core.h"
 #include "client/session/grant.h"
+#include "client/session/lock_scope.h"
+#include "client/session/running_work.h"
 #include "client/waiting/blocking_caller.h"
 #include "tenure/errors.h"
 #include "tenure/semaphore.h"
@@ -21,7 +24,7 @@ using client_internal::RunCallback;
 
 namespace {
 
-using Guard = absl::StatusOr<LockGuard>;
+using Guard = Held<LockGuard>;
 
 void Acquire(const std::shared_ptr<HandleCore>& core, LockMode mode, LockOptions&& options,
              Mutex::LockCallback&& done) {
@@ -94,15 +97,25 @@ void LockGuard::Unlock(DurationArg timeout, absl::AnyInvocable<void(absl::Status
   grant_->Release(timeout, std::move(done));
 }
 
-// Unlocks after a function that has run under the lock. Fails only if the lock was lost: an
-// unanswered release is no error, because the function has ended under a valid guard.
-absl::Status client_internal::UnlockAfterFunction(LockGuard& guard) {
-  const std::string name = guard.name();
-  absl::Status lost = guard.status();
-  if (lost.ok()) lost = guard.Unlock();
+const client_internal::Grant& client_internal::Grant::Of(const LockGuard& guard) {
+  Require(guard.grant_ != nullptr, "the guard is not empty");
+  return *guard.grant_;
+}
+
+// An unanswered release is no error, because the lock was held until the function had ended.
+absl::Status client_internal::RunAndUnlock(LockGuard& guard, LockMode mode,
+                                           absl::FunctionRef<void()> function) {
+  const Grant& grant = Grant::Of(guard);
+  const RunningWork work(grant, ThisThreadNumber());
+  if (!work.may_begin()) return ShutDownStatus();
+  {
+    const LockScope scope(grant, grant.name(), mode);
+    function();
+  }
+  const absl::Status lost = grant.IsHeld() ? guard.Unlock() : guard.status();
   if (!IsOwnershipLost(lost)) return absl::OkStatus();
-  return WithOwnershipLost(absl::UnknownError(
-      absl::StrCat("the function has run, but ", name, " was lost meanwhile: ", lost.message())));
+  return WithOwnershipLost(absl::UnknownError(absl::StrCat(
+      "the function has run, but ", grant.name(), " was lost meanwhile: ", lost.message())));
 }
 
 // ---- Mutex
@@ -180,7 +193,8 @@ void SharedMutex::Downgrade(LockGuard& guard, DurationArg timeout,
   }
   // The lock must not be kept any more, because its next user would expect an exclusive lock.
   grant.set_keeper(nullptr);
-  if (const client_internal::ThreadNumber thread = BlockingCaller::Take()) grant.set_thread(thread);
+  if (const client_internal::ThreadNumber thread = BlockingCaller::Take().number)
+    grant.set_thread(thread);
   auto mark_shared = [lock = name(), token = grant.token()](
                          const client_internal::SessionPtr& session,
                          const absl::StatusOr<Reply>& answer) {
@@ -205,8 +219,9 @@ Observer SharedMutex::Observe(Revision after) const { return Mutex(core_).Observ
 const std::string& Semaphore::name() const { return HandleCore::Of(core_)->name(); }
 
 Guard Semaphore::Acquire(AcquireOptions options) const {
-  return client_internal::Await<LockGuard>(
-      core_, [&](auto done) { Acquire(std::move(options), std::move(done)); });
+  return client_internal::Await<LockGuard>(core_, BlockingCaller::Around([&](auto done) {
+                                             Acquire(std::move(options), std::move(done));
+                                           }));
 }
 void Semaphore::Acquire(AcquireOptions options, Mutex::LockCallback done) const {
   AcquireLock wanted;

@@ -128,16 +128,13 @@ absl::Status Grant::status() const {
   return StatusAfter(by);
 }
 
+const char* Grant::kind_prefix() const {
+  if (kind_ == GrantKind::kLock) return "";
+  return kind_ == GrantKind::kElection ? "the lead of " : "the attempt at ";
+}
+
 absl::Status Grant::StatusAfter(absl::string_view how) const {
-  switch (kind_) {
-    case GrantKind::kElection:
-      return BrokenStatus("the lead of ", name_, how);
-    case GrantKind::kOperation:
-      return BrokenStatus("the attempt at ", name_, how);
-    case GrantKind::kLock:
-      break;
-  }
-  return BrokenStatus("", name_, how);
+  return BrokenStatus(kind_prefix(), name_, how);
 }
 
 absl::Duration Grant::remaining() const {
@@ -158,16 +155,26 @@ void Grant::MarkBroken(std::string how) {
   broken_.store(true, std::memory_order_release);
 }
 
+bool Grant::MarkDisowned(std::string how) {
+  if (released() || broken_.load(std::memory_order_acquire)) return false;
+  MarkBroken(std::move(how));
+  is_disowned_ = true;
+  return true;
+}
+
 void Grant::Disown(std::string how) {
   if (!Valid()) return;
   std::optional<std::stop_source> to_fire;
   core_->WithGrants([&](GrantList&) {
-    if (released() || broken_.load(std::memory_order_acquire)) return;
-    MarkBroken(std::move(how));
-    is_disowned_ = true;
-    to_fire = lost_;
+    if (MarkDisowned(std::move(how))) to_fire = lost_;
   });
   if (to_fire.has_value()) to_fire->request_stop();
+}
+
+bool Grant::IsHeld() const {
+  bool is_revoked = is_broken();
+  if (is_revoked) core_->WithGrants([&](GrantList&) { is_revoked = !is_disowned_; });
+  return !is_revoked && !released() && core_->Valid() && (limit_ == nullptr || !limit_->passed());
 }
 
 void MarkShared(SessionCore& session, absl::string_view name, Revision token) {

@@ -18,6 +18,10 @@
 #include "tenure/command.h"
 #include "tenure/types.h"
 
+namespace tenure {
+class LockGuard;
+}  // namespace tenure
+
 namespace tenure::client_internal {
 
 enum class GrantKind : std::uint8_t { kLock, kElection, kOperation };
@@ -33,8 +37,13 @@ class Grant {
   Grant& operator=(const Grant&) = delete;
   ~Grant();
 
+  // The grant of a guard that is not empty.
+  static const Grant& Of(const LockGuard& guard);
+
   const SessionPtr& core() const { return core_; }
   GrantKind kind() const { return kind_; }
+  // What precedes name() in a message, such as "the lead of ".
+  const char* kind_prefix() const;
   const std::string& name() const { return name_; }
   // Releases the lock or the leadership in the background. Call it once, after MarkReleased()
   // returned true. `done` may be null.
@@ -61,6 +70,8 @@ class Grant {
   // Makes a valid grant count as revoked in this process, although the cluster still holds it.
   // `how` follows "NAME was " in status().
   void Disown(std::string how);
+  // True while the cluster certainly keeps the grant for this process, also after Disown().
+  bool IsHeld() const;
 
   // Implements LockGuard::contended(). The first call subscribes the session to contention hints.
   std::stop_token contended();
@@ -102,6 +113,8 @@ class Grant {
   Operation ReleaseCommand() const;
   // Needs the session's mutex. `how` follows "NAME was " in status().
   void MarkBroken(std::string how);
+  // Needs the session's mutex. False if the grant is already released or broken.
+  bool MarkDisowned(std::string how);
   absl::Status StatusAfter(absl::string_view how) const;
   // Removes the grant from its HoldLimit before a release. Returns false if the HoldLimit has
   // already released the grant. If the limit has passed, `done` gets kNotFound.

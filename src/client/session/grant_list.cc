@@ -176,6 +176,14 @@ bool GrantList::HoldsAnything() const {
   return AnyOf([](const Grant& grant) { return !grant.released() && !grant.is_idle_; });
 }
 
+std::vector<std::stop_source> GrantList::DisownAll(const std::string& how) {
+  std::vector<std::stop_source> holders;
+  ForEach([&](Grant& grant) {
+    if (grant.MarkDisowned(how) && grant.lost_.has_value()) holders.push_back(*grant.lost_);
+  });
+  return holders;
+}
+
 std::vector<std::stop_source> GrantList::LoseAll() {
   all_lost_ = true;
   std::vector<std::stop_source> holders;

@@ -8,6 +8,7 @@
 #include <deque>
 #include <memory>
 #include <stop_token>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -48,6 +49,8 @@ class GrantList {
   // Records that the session, and so every grant, is lost. Returns the stop sources that the caller
   // must fire after it releases the mutex.
   std::vector<std::stop_source> LoseAll();
+  // Does what Grant::Disown() does, for each grant. Returns stop sources, as LoseAll() does.
+  std::vector<std::stop_source> DisownAll(const std::string& how);
   // Counts the grants that are still held as lost, in the metrics.
   void CountLosses(Loss loss) const;
   // True if a grant is not released yet. Idle kept locks do not count.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "base/threadless_loop.h"
 #include "base/threads/scoped_lock.h"
 #include "base/threads/user_threads.h"
@@ -16,6 +17,7 @@ void SessionGroup::Join(const std::shared_ptr<SessionGroup>& parent) {
   fork_check_ = parent->fork_check_;
   if (InForkedChild()) return;
   parent_ = parent;
+  work_ = parent->work_;
   on_parent_ending_ = StopHook::Forward(parent->ending(), ending_);
 }
 
@@ -90,6 +92,14 @@ std::vector<SessionGroup::Entry> SessionGroup::Entries() const {
   return entries_;
 }
 
+std::vector<SessionPtr> SessionGroup::LiveSessions() const {
+  std::vector<SessionPtr> sessions;
+  for (const Entry& entry : Entries()) {
+    if (SessionPtr session = entry.session.lock()) sessions.push_back(std::move(session));
+  }
+  return sessions;
+}
+
 bool SessionGroup::HoldsAnything() const {
   return std::ranges::any_of(Entries(), [](const Entry& entry) {
     const SessionPtr session = entry.session.lock();
@@ -123,9 +133,38 @@ std::shared_ptr<WaitWatch> SessionGroup::ShareWaitWatch(
 
 void SessionGroup::EndWaits() {
   ending_.request_stop();
-  for (const Entry& entry : Entries()) {
-    if (const SessionPtr session = entry.session.lock()) session->EndWaits();
+  for (const SessionPtr& session : LiveSessions()) session->EndWaits();
+}
+
+absl::Status SessionGroup::AwaitWork(Loop& loop, absl::Duration limit) const {
+  const WorkList::Selection others = WorkExcept(ThisThreadNumber());
+  std::stop_source ended;
+  work_->WhenEnded(others, [ended]() mutable { ended.request_stop(); });
+  if (!ended.stop_requested()) SleepUnlessStopped(loop, limit, ended.get_token());
+  std::vector<std::string> running = work_->Describe(others);
+  if (running.empty()) return absl::OkStatus();
+  constexpr std::size_t kNamedMax = 5;
+  if (const std::size_t count = running.size(); count > kNamedMax) {
+    running.resize(kNamedMax);
+    running.push_back(absl::StrCat("and ", count - kNamedMax, " more"));
   }
+  return absl::DeadlineExceededError(absl::StrCat(
+      "the work under ", absl::StrJoin(running, ", "), " has not ended within ",
+      absl::FormatDuration(std::max(limit, absl::ZeroDuration())),
+      ", which is half of the shutdown's limit. Others must wait until it ends, or until the "
+      "leases end after this process: end the work when its stop fires, or raise the limit"));
+}
+
+// Bare guards and other sessions stay too, because the work may rely on any of them.
+void SessionGroup::CloseAfterWork() {
+  for (const SessionPtr& session : LiveSessions())
+    session->DisownGrants("given up, because its coordinator was shut down");
+  work_->WhenEnded(WorkExcept(0), [weak = weak_from_this()] {
+    const auto self = weak.lock();
+    if (self == nullptr) return;
+    for (const SessionPtr& session : self->LiveSessions())
+      session->ShutDown(absl::InfiniteDuration(), [](const absl::Status& /*lease_ends_it*/) {});
+  });
 }
 
 void SessionGroup::ReportLapses() {
@@ -134,6 +173,10 @@ void SessionGroup::ReportLapses() {
 
 void SessionGroup::Close(const std::shared_ptr<Backend>& fallback, absl::Duration timeout,
                          StatusDone done) {
+  if (HasWork()) {
+    CloseAfterWork();
+    return std::move(done)(absl::OkStatus());
+  }
   const std::vector<Entry> entries = Entries();
   if (entries.empty()) return std::move(done)(absl::OkStatus());
   const auto answers = std::make_shared<Answers>(entries.size(), std::move(done));

@@ -26,6 +26,7 @@
 #include "client/session/local_wins.h"
 #include "client/session/session_closer.h"
 #include "client/session/session_journal.h"
+#include "client/session/work_list.h"
 #include "client/waiting/stop_hook.h"
 #include "client/waiting/user_code.h"
 #include "tenure/backend.h"
@@ -64,6 +65,7 @@ class SessionGroup : public std::enable_shared_from_this<SessionGroup> {
   void WarnOfOverload(Instant now, const Loop& loop) const;
   LocalWins& wins() const { return wins_; }
   Keepers& keepers() const { return keepers_; }
+  WorkList& work() const { return *work_; }
 
   // Makes this group a part of `parent`: shutting down `parent` then also ends this group's
   // sessions, and InForkedChild() compares with the process that created `parent`. Call it before
@@ -98,7 +100,14 @@ class SessionGroup : public std::enable_shared_from_this<SessionGroup> {
   void EndWaits();
   // Fires when EndWaits() is called.
   std::stop_token ending() const { return ending_.get_token(); }
-  bool is_ending() const { return ending_.stop_requested(); }
+  bool is_ending() const {
+    return ending_.stop_requested() || (parent_ != nullptr && parent_->is_ending());
+  }
+
+  // Blocks until no RunningWork is left, except on the calling thread. After `limit`, returns an
+  // error that names the work. Call EndWaits() first.
+  absl::Status AwaitWork(Loop& loop, absl::Duration limit) const;
+  bool HasWork() const { return work_->Has(WorkExcept(0)); }
 
   // Makes the cluster's history record the closes of the current sessions as expired leases
   // (CloseSession::lapsed). For a holder that gives up shortly before its leases end.
@@ -106,6 +115,9 @@ class SessionGroup : public std::enable_shared_from_this<SessionGroup> {
 
   // Closes all sessions. `done` gets OK if the cluster confirms every end within `timeout`, and
   // otherwise the first error. Sessions whose backend is gone use `fallback`.
+  //
+  // If HasWork(), this only makes all grants invalid, and `done` gets OK at once. The sessions are
+  // then renewed until that work has ended. Call EndWaits() first.
   void Close(const std::shared_ptr<Backend>& fallback, absl::Duration timeout, StatusDone done);
 
  private:
@@ -115,13 +127,19 @@ class SessionGroup : public std::enable_shared_from_this<SessionGroup> {
   };
 
   std::vector<Entry> Entries() const;
+  std::vector<SessionPtr> LiveSessions() const;
+  WorkList::Selection WorkExcept(ThreadNumber thread) const {
+    return {parent_ == nullptr ? nullptr : this, thread};
+  }
+  void CloseAfterWork();
   StandardErrorLog& standard_error() const;
 
   const Log log_;
   mutable LocalWins wins_;
   mutable Keepers keepers_;
   std::shared_ptr<const ForkCheck> fork_check_ = std::make_shared<const ForkCheck>();
-  std::shared_ptr<SessionGroup> parent_;  // null unless Join() was called
+  std::shared_ptr<SessionGroup> parent_;                           // null unless Join() was called
+  std::shared_ptr<WorkList> work_ = std::make_shared<WorkList>();  // the parent's, if there is one
   std::shared_ptr<SessionJournal> journal_;
   std::stop_source ending_;
   StopHook on_parent_ending_;

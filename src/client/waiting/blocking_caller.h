@@ -1,6 +1,6 @@
 // Records which thread blocks on a lock request, to detect a self-deadlock. A thread would wait for
-// ever for a lock that the same thread holds in shared mode, whereas any other caller may wait for
-// that lock.
+// ever for a lock that the same thread holds in shared mode, or in a LockScope. Any other caller
+// may wait for that lock.
 #ifndef TENURE_CLIENT_WAITING_BLOCKING_CALLER_H_
 #define TENURE_CLIENT_WAITING_BLOCKING_CALLER_H_
 
@@ -20,22 +20,34 @@ inline ThreadNumber ThisThreadNumber() {
   return own;
 }
 
+class LockScope;
+
+struct BlockedThread {
+  ThreadNumber number = 0;
+  const LockScope* scope = nullptr;  // the innermost one on that thread
+};
+
 class BlockingCaller {
  public:
-  // Wraps the `start` function of Block(), so that Take() returns the blocking thread's number to
-  // the first request that `start` makes. Call Around() on the blocking thread, because the test
-  // kit runs `start` on another thread.
+  // Wraps the `start` function of Block(), so that Take() returns the blocking thread to the first
+  // request that `start` makes. Call Around() on the blocking thread, because the test kit runs
+  // `start` on another thread.
   static auto Around(auto start) {
-    return [start, thread = ThisThreadNumber()](auto done) {
+    return [start, thread = BlockedThread{ThisThreadNumber(), innermost_}](auto done) {
       current_ = thread;
       start(std::move(done));
-      current_ = 0;
+      current_ = {};
     };
   }
-  static ThreadNumber Take() { return std::exchange(current_, 0); }
+  static BlockedThread Take() { return std::exchange(current_, {}); }
+  // Sets this thread's innermost scope, and returns the earlier one.
+  static const LockScope* ExchangeScope(const LockScope* scope) {
+    return std::exchange(innermost_, scope);
+  }
 
  private:
-  static constinit inline thread_local ThreadNumber current_ = 0;
+  static constinit inline thread_local BlockedThread current_;
+  static constinit inline thread_local const LockScope* innermost_ = nullptr;
 };
 
 }  // namespace tenure::client_internal

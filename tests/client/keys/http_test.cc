@@ -161,14 +161,14 @@ TEST_F(HttpTest, CancellingSparesAHandlerThatHasStarted) {
   EXPECT_EQ(PostBlocking().status, 503);
 }
 
-TEST_F(HttpTest, ClientGetsItsAnswerDespiteAShutdown) {
+TEST_F(HttpTest, AnswerOfAHandlerThatOutlastsAShutdownIsSentAndStored) {
   const Pending answer = Post();
-  EXPECT_OK(client_.Shutdown());
+  EXPECT_TRUE(absl::IsDeadlineExceeded(client_.Shutdown()));
   EXPECT_EQ(Wait(Post()).status, 503);
   client_ = Coordinator();
   Finish(http::Response{201});
   EXPECT_EQ(Wait(answer).status, 201);
-  EXPECT_FALSE(Wait(answer).cause.ok());
+  EXPECT_OK(Wait(answer).cause);
   EXPECT_EQ(Wait(Post()).status, 500);
 }
 

@@ -51,6 +51,38 @@ class HabitsTest : public ClientTest {
   std::vector<std::string> events_;
 };
 
+// ---- Temporary guards
+
+template <typename Result>
+concept NeedsAVariable =
+    requires(Result kept) { kept.ok(); } && !requires(Result made) { std::move(made).ok(); };
+template <typename... Results>
+constexpr bool AllNeedAVariable(const Results&... /*results*/) {
+  return (NeedsAVariable<Results> && ...);
+}
+
+TEST_F(HabitsTest, OkOfATemporaryGuardDoesNotCompile) {
+  const Mutex m;
+  const SharedMutex s;
+  const Semaphore p;
+  EXPECT_TRUE(AllNeedAVariable(
+      m.Lock(), m.TryLock(), m.TryLockFor(1s), s.Lock(), s.TryLock(), s.TryLockFor(1s),
+      s.LockShared(), s.TryLockShared(), s.TryLockSharedFor(1s), p.Acquire(), p.TryAcquire(),
+      p.TryAcquireFor(1s), Coordinator().AcquireAll({}), Session().AcquireAll({}, {}),
+      KeptLocks().Lock("a"), Election().Campaign(), Election().Campaign("value")));
+}
+
+TEST_F(HabitsTest, GuardMovesBetweenItsResultAndAStatusOr) {
+  absl::StatusOr<LockGuard> typed = client_.mutex("a").Lock();
+  auto deduced = client_.mutex("b").Lock();
+  deduced = std::move(typed);
+  EXPECT_EQ(deduced->name(), "a");
+  typed = client_.mutex("b").Lock();
+  deduced = absl::UnavailableError("");
+  EXPECT_TRUE(IsFree(rival_, "a"));
+  EXPECT_FALSE(IsFree(rival_, "b"));
+}
+
 // ---- WithLock
 
 TEST_F(HabitsTest, WithLockRunsItsFunctionOnlyUnderTheLock) {

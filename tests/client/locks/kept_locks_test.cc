@@ -157,7 +157,7 @@ TEST_F(KeptLocksTest, WithoutHintsAGrantIsNotKeptWhileALaterCallWaits) {
 
 TEST_F(KeptLocksTest, ARefusedRequestFreesTheLockToo) {
   Use(locks_, "a");
-  EXPECT_FALSE(rival_.semaphore("a", 2).Acquire().ok());
+  EXPECT_FALSE(rival_.semaphore("a", 2).Acquire().status().ok());
   EXPECT_OK(rival_.semaphore("a", 2).Acquire());
   const KeptLocks unwarned(client_, {.keep = absl::InfiniteDuration()});
   Use(unwarned, "b");
@@ -199,7 +199,7 @@ TEST_F(KeptLocksTest, ABrokenLockAndAShortLeaseAreNotReused) {
   world_.RunFor(absl::Seconds(6));
   EXPECT_EQ(Use(locks_, "a"), token);
   world_.RunFor(absl::Seconds(1));
-  EXPECT_FALSE(locks_.Lock("a", {.wait = absl::Seconds(1)}).ok());
+  EXPECT_FALSE(locks_.Lock("a", {.wait = absl::Seconds(1)}).status().ok());
   world_.RunFor(absl::Minutes(1));
   Heal();
   EXPECT_EQ(Use(locks_, "a"), Use(locks_, "a")) << "in the next session";
@@ -344,7 +344,7 @@ TEST_F(KeptLocksTest, TheOldestSharersAndEachReentrantGuardHear) {
   const LockOptions again{.owner = "o", .reentrant = true};
   const Guard first = client_.mutex("a").Lock(again);
   const std::stop_token wanted = first->contended();
-  EXPECT_FALSE(rival_.semaphore("s", 65).TryAcquire().ok() || IsFree(rival_, "a"));
+  EXPECT_FALSE(rival_.semaphore("s", 65).TryAcquire().status().ok() || IsFree(rival_, "a"));
   EXPECT_TRUE(permits[63].contended().stop_requested());
   EXPECT_FALSE(permits[64].contended().stop_requested());
   EXPECT_TRUE(wanted.stop_requested());

@@ -82,7 +82,7 @@ TEST_F(NameOrderTest, LateDowngradeAdmitsNoReaderBesideAWriter) {
   Delay<Downgrade>();
   ASSERT_FALSE(session_.shared_mutex("a").Downgrade(*first, kShort).ok());
   ASSERT_OK(first->Unlock());
-  EXPECT_FALSE(rival_.shared_mutex("a").LockShared({.wait = absl::Seconds(2)}).ok());
+  EXPECT_FALSE(rival_.shared_mutex("a").LockShared({.wait = absl::Seconds(2)}).status().ok());
   EXPECT_TRUE(second->Valid());
 }
 

@@ -170,6 +170,47 @@ TEST(Grace, ChangeOfTheRaftLeaderEndsNoTerm) {
   }
 }
 
+TEST(Grace, ElectorWithoutWorkLeadsOnAfterALateRenewalAndStillResignsAtOnce) {
+  Scene scene;
+  Elector first(scene.clients[0], "e", {.on_error = [](const absl::Status&) {}});
+  ASSERT_TRUE(scene.world.RunUntil([&] { return first.IsLeader(); }, Seconds(5)));
+  const Revision term = first.term();
+  const Elector second(scene.clients[1], "e");
+  scene.world.network().Isolate(*scene.hosts[0]);
+  ASSERT_TRUE(scene.world.RunUntil([&] { return first.remaining() < Seconds(2); }, Seconds(10)));
+  scene.world.network().MendAll();
+  EXPECT_FALSE(scene.world.RunUntil([&] { return first.term() != term; }, Seconds(60)));
+  first.StepDown();
+  EXPECT_TRUE(scene.world.RunUntil([&] { return second.IsLeader(); }, Seconds(0.1)));
+}
+
+TEST(Grace, StoppedTermEndsAtItsDrainTimeoutButNotBeforeItsRemainingTime) {
+  for (const absl::Duration drain_timeout : {Seconds(0), Seconds(5), Seconds(10)}) {
+    Scene scene;
+    std::optional<absl::Duration> stopped_at, ended_at;
+    absl::Duration promised;
+    const auto lead = [&](Leadership& leadership) {
+      if (ended_at.has_value()) return;
+      const std::stop_callback note(leadership.stop(), [&] { stopped_at = scene.world.now(); });
+      for (; leadership.Valid() && scene.world.now() < Seconds(60);
+           scene.hosts[0]->SleepFor(Seconds(0.01)))
+        promised = std::max(promised, scene.world.now() + leadership.remaining());
+      ended_at = scene.world.now();
+    };
+    const Elector elector(scene.clients[0], "e",
+                          {.drain_timeout = drain_timeout, .on_error = [](const absl::Status&) {}},
+                          lead);
+    scene.world.RunFor(Seconds(1));
+    scene.world.network().Isolate(*scene.hosts[0]);
+    ASSERT_TRUE(scene.world.RunUntil([&] { return stopped_at.has_value(); }, Seconds(10)));
+    scene.world.network().MendAll();
+    ASSERT_TRUE(scene.world.RunUntil([&] { return ended_at.has_value(); }, Seconds(60)));
+    EXPECT_GE(*ended_at, promised) << drain_timeout;
+    EXPECT_NEAR(absl::ToDoubleSeconds(*ended_at - *stopped_at),
+                absl::ToDoubleSeconds(std::max(drain_timeout, Seconds(2.5))), 0.02);
+  }
+}
+
 // ---- Electors, partitions and jobs
 
 enum class Kind { kElector, kPartition, kJob };

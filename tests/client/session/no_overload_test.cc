@@ -161,7 +161,7 @@ TEST(NoOverload, WaitersKeepTheirOrderAlthoughAHastyCallTimesOutBehindThem) {
         {.wait = i % 2 == 0 ? absl::InfiniteDuration() : Seconds(100), .cancel = never.get_token()},
         [&order, i](const Guard& guard) { order.push_back(guard.ok() ? i : -1); });
   }
-  EXPECT_FALSE(client.mutex("hasty").Lock({.wait = Milliseconds(500)}).ok());
+  EXPECT_FALSE(client.mutex("hasty").Lock({.wait = Milliseconds(500)}).status().ok());
   scene.world.RunFor(Seconds(3));
   scene.SetDisks(absl::ZeroDuration(), absl::ZeroDuration());
   held = LockGuard();

@@ -25,7 +25,7 @@ bool LocksExclude(tenure::Coordinator& coordinator) {
   // Held: another session is refused.
   absl::StatusOr<tenure::Session> other = coordinator.OpenSession();
   if (Failed("OpenSession", other.status())) return false;
-  if (other->mutex("invoices/42").TryLock().ok()) {
+  if (other->mutex("invoices/42").TryLock().status().ok()) {
     std::fprintf(stderr, "the lock excludes nobody\n");
     return false;
   }

@@ -5,5 +5,5 @@
 
 int main() {
   absl::StatusOr<tenure::Coordinator> coordinator = tenure::OpenLocal();
-  return coordinator.ok() && coordinator->mutex("printer/3").TryLock().ok() ? 0 : 1;
+  return coordinator.ok() && coordinator->mutex("printer/3").TryLock().status().ok() ? 0 : 1;
 }

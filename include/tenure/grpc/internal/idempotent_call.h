@@ -108,7 +108,8 @@ class IdempotentCall {
   // Blocks, at most until the client is gone.
   absl::StatusOr<Begun> Begin(const IdempotencyStore& store, const std::string& fingerprint) const {
     const RequestEnd end(*context_, store, options_.cancel);
-    return store.Begin(key_, fingerprint, HowToBegin(end.token()));
+    return client_internal::AsWork(store.Begin(key_, fingerprint, HowToBegin(end.token())),
+                                   client_internal::WorkRuns::kOnThisThread);
   }
 
   // The call's answer, or std::nullopt if this call has the attempt and must run the handler.

@@ -119,7 +119,8 @@ class Exchange {
       if (committed->has_value()) return Replay(**committed);
     }
 
-    absl::StatusOr<Begun> begun = Begin(coordinator);
+    absl::StatusOr<Begun> begun =
+        client_internal::AsWork(Begin(coordinator), client_internal::WorkRuns::kOnThisThread);
     WarnIfMisplaced(coordinator, begun.status());
     if (std::optional<Response> answer = AnswerWithoutHandler(begun)) return *std::move(answer);
     const Stored stored = HandleOnce(handler);
