@@ -1,11 +1,12 @@
 tenure_test(client_test
   SOURCES administration_test.cc api_test.cc arguments_test.cc awaitable_test.cc blocking_test.cc callbacks_test.cc
     describe_test.cc durations_test.cc fork_test.cc lifetime_test.cc misplaced_call_test.cc observer_test.cc
-    request_test.cc shutdown_test.cc user_code_test.cc worker_test.cc
+    request_test.cc running_work_test.cc shutdown_test.cc user_code_test.cc worker_test.cc
     elections/campaigning_test.cc elections/election_test.cc
     elections/elector_test.cc jobs/cron_test.cc jobs/job_faults_test.cc jobs/schedule_test.cc jobs/scheduled_job_test.cc
     keys/attempt_end_test.cc keys/http_test.cc keys/idempotency_test.cc keys/ownership_lost_test.cc locks/habits_test.cc
-    locks/hold_limit_test.cc locks/kept_locks_test.cc locks/lock_test.cc session/call_table_test.cc session/call_test.cc
+    locks/hold_limit_test.cc locks/kept_locks_test.cc locks/lock_test.cc locks/nested_wait_test.cc
+    session/call_table_test.cc session/call_test.cc
     session/commands_test.cc session/every_message_test.cc session/goodput_test.cc session/grace_test.cc
     session/last_moment_test.cc session/lease_test.cc session/no_overload_test.cc session/overload_test.cc
     session/session_journal_test.cc session/session_test.cc session/slow_cluster_test.cc session/with_members_test.cc

@@ -114,7 +114,10 @@ void JobCore::FollowSchedule() {
       continue;
     }
     absl::Status status = WatchFailure();
-    if (status.ok() && !tick_.is_settled) status = RunTick();
+    if (status.ok() && !tick_.is_settled) {
+      status = RunTick();
+      if (status.ok()) status = WatchFailure();
+    }
     if (tick_.is_settled) ShowNextDue(tick_.next);
     if (status.ok() && tick_.is_settled) status = LookAhead();
     if (absl::IsCancelled(status) || absl::IsInvalidArgument(status)) return Fail(status);
@@ -139,6 +142,7 @@ absl::Status JobCore::FindTick() {
     return absl::InvalidArgumentError(
         "the schedule has forgotten a tick: its function must use its argument, and not the clock");
   }
+  if (age_of_own_failure_ > 0 && !tick_.has_succeeded && !tick_.has_run_here) ++age_of_own_failure_;
   tick_ = {.due = *due, .next = *next, .is_settled = *due == absl::InfinitePast()};
   return absl::OkStatus();
 }

@@ -48,7 +48,10 @@ class JobCore : public std::enable_shared_from_this<JobCore> {
     // Set once this replica has seen the tick's stored failure. The key lasts at least until then,
     // unless an operator forgets it.
     std::optional<Instant> failure_kept_until = {};
+    std::optional<ClusterId> cluster_of_failure = {};  // the last one that has had that failure
     Instant next_look_at_failure = {};
+    bool has_succeeded = false;
+    bool has_run_here = false;
     bool is_repeated = false;  // an operator has forgotten its failure
   };
   using AttemptPtr = std::shared_ptr<Attempt>;
@@ -102,7 +105,9 @@ class JobCore : public std::enable_shared_from_this<JobCore> {
   // ---- For the job's thread alone
   Tick tick_;
   absl::Time started_;
-  bool has_last_run_failed_ = false;                 // this replica's, of any tick
+  // 0 unless this replica's last run has failed. Otherwise 1, plus the number of later ticks that
+  // have passed without a success.
+  std::uint32_t age_of_own_failure_ = 0;
   absl::Time accounted_for_ = absl::InfinitePast();  // the last tick that was done or reported
   // The ticks in the last listing of keys that were more than clock_skew_max ahead of this host's
   // clock. These ticks have been reported to `on_error`.

@@ -54,19 +54,34 @@ absl::Time JobCore::TickBefore(absl::Time tick) const {
 void JobCore::OnOutcome(bool has_failed, Instant kept_until) {
   tick_.is_settled = true;
   accounted_for_ = tick_.due;
+  tick_.has_succeeded = !has_failed;
   if (!has_failed) return;
   tick_.failure_kept_until = kept_until;
-  tick_.next_look_at_failure = loop().Now() + kFailureReadInterval;
+  tick_.next_look_at_failure = loop().Now();
 }
 
+// Only an operator's `forget` repeats the tick. The key is also gone after it has expired, and in a
+// cluster that has replaced the one with the failure. A client never returns to a replaced cluster.
+// So one cluster has answered both reads of the key if its id is the same before the first read
+// and after the second.
 absl::Status JobCore::WatchFailure() {
-  if (!tick_.failure_kept_until.has_value() || !loop().Now().Reached(tick_.next_look_at_failure))
+  if (!tick_.failure_kept_until.has_value() || !loop().Now().Reached(tick_.next_look_at_failure) ||
+      worker_->is_ending()) {
     return absl::OkStatus();
+  }
   tick_.next_look_at_failure = loop().Now() + kFailureReadInterval;
+  const absl::StatusOr<ClusterId> before = keys_.Cluster();
+  if (!before.ok()) return before.status();
   const absl::StatusOr<TickKeys::State> state = keys_.StateOf(tick_.due);
-  if (!state.ok() || *state == TickKeys::State::kFailed) return state.status();
-  // A key that has merely expired is no order to repeat the tick.
-  if (!loop().Now().Reached(*std::exchange(tick_.failure_kept_until, std::nullopt))) {
+  if (!state.ok()) return state.status();
+  if (*state == TickKeys::State::kFailed) {
+    tick_.cluster_of_failure = *before;
+    return absl::OkStatus();
+  }
+  const absl::StatusOr<ClusterId> after = keys_.Cluster();
+  if (!after.ok()) return after.status();
+  const bool has_expired = loop().Now().Reached(*std::exchange(tick_.failure_kept_until, {}));
+  if (!has_expired && tick_.cluster_of_failure == *after) {
     tick_.is_settled = false;
     tick_.is_repeated = true;
     accounted_for_ = TickBefore(tick_.due);  // so that the repeat can count as skipped
@@ -74,15 +89,18 @@ absl::Status JobCore::WatchFailure() {
   return absl::OkStatus();
 }
 
-// Without this, a replica whose runs fail near the next tick could be the first for each tick.
+// Without this, a replica whose runs fail near the next tick could be the first for each tick. If
+// all replicas have failed, the one whose failure is the oldest goes first. So they take turns
+// until one succeeds.
 void JobCore::LetOthersGoFirst() const {
-  const absl::Duration head_start = std::min<absl::Duration>(
+  const absl::Duration longest = std::min<absl::Duration>(
       {kHeadStartMax, options_.late_limit / 2, (tick_.next - tick_.due) / 2});
+  const absl::Duration head_start = longest / age_of_own_failure_;
   if (Lateness() < head_start) SleepWithinTick(head_start - Lateness(), worker_->ending());
 }
 
 absl::Status JobCore::RunTick() {
-  if (has_last_run_failed_) LetOthersGoFirst();
+  if (age_of_own_failure_ > 0) LetOthersGoFirst();
   if (IsTooLateToBegin()) {
     const absl::StatusOr<TickKeys::State> state = keys_.StateOf(tick_.due);
     if (!state.ok()) return state.status();
@@ -132,6 +150,12 @@ absl::Status JobCore::Hold(const AttemptPtr& attempt) {
       SleepUnlessStopped(loop(), absl::InfiniteDuration(), renewed.token());
     return !worker_->is_ending() && attempt->Valid();
   };
+  // The run_limit can store a failure while this thread hangs, and cannot look at it. The attempt's
+  // checkpoint succeeds only if this cluster still has the key.
+  if (runs + 1 == options_.runs_max && options_.run_limit != absl::InfiniteDuration()) {
+    if (const absl::StatusOr<ClusterId> cluster = keys_.Cluster(); cluster.ok())
+      tick_.cluster_of_failure = *cluster;
+  }
   while (await_renewal()) {
     const absl::StatusOr<bool> is_superseded = IsSuperseded();
     tick_.is_settled = is_superseded.value_or(false);
@@ -150,7 +174,8 @@ absl::Status JobCore::Hold(const AttemptPtr& attempt) {
     ShowNextDue(tick_.next);
     await_renewal();  // the checkpoint may have outlasted an outage
     const std::optional<absl::StatusOr<std::string>> result = Run(attempt, ++runs);
-    has_last_run_failed_ = !result.has_value() || !result->ok();
+    tick_.has_run_here = true;
+    age_of_own_failure_ = result.has_value() && result->ok() ? 0 : 1;
     if (!result.has_value()) return absl::OkStatus();
     worker_->Report(result->status());
     if (result->ok() || runs == options_.runs_max) return Store(*attempt, *result);
@@ -216,7 +241,8 @@ std::optional<absl::StatusOr<std::string>> JobCore::Run(const AttemptPtr& attemp
                          "If it can hang, set a run_limit")));
       });
   absl::StatusOr<std::string> result = absl::CancelledError("it could not start");
-  if (core->status().ok() && !core->stop().stop_requested()) {
+  if (core->status().ok() && !core->stop().stop_requested() &&
+      BeginWork(*attempt, WorkRuns::kOnThisThread)) {
     JobRun run(*core);
     const absl::Status thrown = RunCatching("the function", [&] { result = function_(run); });
     if (!thrown.ok()) result = thrown;
@@ -224,11 +250,6 @@ std::optional<absl::StatusOr<std::string>> JobCore::Run(const AttemptPtr& attemp
   if (!core->End()) {
     if (*has_stored_failure) OnOutcome(/*has_failed=*/true, kept_until);
     return std::nullopt;
-  }
-  if (sessions()->is_ending() && !attempt->Valid()) {
-    sessions()->WarnOfMisplacedCall(
-        "the result of a job's run",
-        "Shutdown has passed its tick to another replica: stop the ScheduledJob first");
   }
   if (const absl::Status limit = core->CheckLimit(); !limit.ok()) result = limit;
   if (result.ok()) return result;

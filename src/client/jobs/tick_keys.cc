@@ -1,10 +1,13 @@
 #include "client/jobs/tick_keys.h"
 
+#include <memory>
 #include <utility>
+#include <variant>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "client/waiting/blocking.h"
 
 namespace tenure::client_internal {
 
@@ -38,6 +41,18 @@ absl::StatusOr<TickKeys::State> TickKeys::StateOf(absl::Time due) const {
   if (key->state == OperationState::kFailed) return State::kFailed;
   if (key->point.empty()) return State::kNotBegun;
   return key->holder.session == 0 ? State::kBegun : State::kHeld;
+}
+
+absl::StatusOr<ClusterId> TickKeys::Cluster() const {
+  const std::shared_ptr<Backend> backend = store_.backend();
+  const auto answer = Block<absl::StatusOr<Reply>>(backend->loop(), [&](auto done) {
+    backend->Call({.operation = GetStatus{}}, {.timeout = kTimeout, .from_leader = true},
+                  std::move(done));
+  });
+  if (absl::IsUnimplemented(answer.status())) return ClusterId();
+  if (!answer.ok()) return answer.status();
+  const auto* const status = std::get_if<ClusterStatus>(&answer->result);
+  return status == nullptr ? ClusterId() : status->cluster;
 }
 
 absl::StatusOr<std::vector<absl::Time>> TickKeys::After(absl::Time due, std::uint32_t limit,

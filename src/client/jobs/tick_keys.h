@@ -35,6 +35,8 @@ class TickKeys {
   absl::StatusOr<Begun> Begin(absl::Time due, absl::Duration wait, absl::Duration retention,
                               std::stop_token cancel) const;
   absl::StatusOr<State> StateOf(absl::Time due) const;
+  // The id of the cluster that keeps the keys now. It is empty if the backend has no status.
+  absl::StatusOr<ClusterId> Cluster() const;
   // Returns the first `limit` ticks after `due` that have keys, in time order. `due` may be the
   // infinite past.
   absl::StatusOr<std::vector<absl::Time>> After(absl::Time due, std::uint32_t limit,

@@ -90,13 +90,13 @@ class ScheduledJobTest : public ::testing::Test {
   for_testing::World world_{1};
   for_testing::VirtualNode& server_ = world_.AddNode("n1");
   // A lone member needs no heartbeats, and ten of them a second would take most of the tests' time.
-  const std::unique_ptr<Member> member_ =
-      *server_.StartMember({.id = "n1",
-                            .cluster = "n1=n1:1",
-                            .assert_new = true,
-                            .heartbeat_interval = Seconds(1),
-                            .election_timeout_min = Seconds(2),
-                            .election_timeout_max = Seconds(3)});
+  const MemberOptions of_member_ = {.id = "n1",
+                                    .cluster = "n1=n1:1",
+                                    .assert_new = true,
+                                    .heartbeat_interval = Seconds(1),
+                                    .election_timeout_min = Seconds(2),
+                                    .election_timeout_max = Seconds(3)};
+  std::unique_ptr<Member> member_ = *server_.StartMember(of_member_);
   const Coordinator reader_ = *world_.AddNode("reader").Open("tenure://n1:1");
   std::vector<std::string> runs_, errors_;
   std::vector<for_testing::VirtualNode*> frozen_;
@@ -173,6 +173,45 @@ TEST_F(ScheduledJobTest, ReplicaWhoseRunFailsNearTheNextTickLeavesThatTickToOthe
   RunUntil(Minutes(5.5));
   EXPECT_THAT(runs_, ::testing::Contains(::testing::StartsWith("a")).Times(1));
   EXPECT_EQ(b_.job->counts().completed, 6);
+}
+
+TEST_F(ScheduledJobTest, HealthyReplicaGetsTheTicksAfterAllHaveFailedAlthoughTwoSickOnesAreAhead) {
+  for (const JobOptions& options : {JobOptions{.schedule = Every(Seconds(10))},
+                                    JobOptions{.schedule = Every(Seconds(30)), .runs_max = 1}}) {
+    const absl::Duration period = options.runs_max == 1 ? Seconds(30) : Seconds(10);
+    bool is_down = true;
+    a_.skew = Seconds(0.2);
+    b_.skew = Seconds(0.1);
+    Start(a_, Refuse, options);
+    Start(b_, Refuse, options);
+    Start(c_, [&](JobRun& run) { return is_down ? Refuse(run) : Succeed(run); }, options);
+    world_.RunFor(10 * period);
+    is_down = false;
+    world_.RunFor(50 * period);
+    EXPECT_GE(c_.job->counts().completed, 47) << period;
+    for (Replica* replica : {&a_, &b_, &c_}) replica->job.reset();
+  }
+}
+
+TEST_F(ScheduledJobTest, FailureThatIsLostWithAllDataDoesNotRunAnew) {
+  Start(a_, Refuse, {.runs_max = 1});
+  RunUntil(Minutes(30));
+  server_.Kill();
+  member_ = nullptr;
+  server_.Restart();
+  member_ = *server_.StartMember(of_member_);
+  RunUntil(Minutes(61));
+  EXPECT_THAT(runs_, ElementsAre("a 0/1", "a 1/1"));
+}
+
+TEST_F(ScheduledJobTest, FailureThatIsForgottenWhileItsReplicaIsCutOffRunsAnew) {
+  Start(a_, Refuse, {.runs_max = 1});
+  world_.network().Isolate(a_.node);
+  RunUntil(Minutes(30));
+  ASSERT_OK(reader_.idempotency("j:ticks").Forget("j@2030-01-01T00:00:00+00:00"));
+  world_.network().MendAll();
+  RunUntil(Minutes(31));
+  EXPECT_THAT(runs_, ElementsAre("a 0/1", "a 0/1"));
 }
 
 TEST_F(ScheduledJobTest, ForgottenFailureRunsAnewHoweverLateAndASuccessDoesNot) {
