@@ -6,7 +6,7 @@
 Durations are seconds or a timedelta, and None means no limit. A negative `wait` is refused. All objects are
 thread-safe.
 
-The package wraps ThreadPoolExecutor.submit, Future.add_done_callback and one function of AnyIO for the whole process.
+The package wraps ThreadPoolExecutor.submit, two methods of its Future and one function of AnyIO for the whole process.
 So it knows the jobs of a cancelled coroutine (_pool_jobs.py).
 """
 from .attempt import Attempt

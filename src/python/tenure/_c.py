@@ -58,7 +58,8 @@ class ReplicaOptions(Structure):
 
 class LockOptions(Structure):
     _fields_ = [("size", c_size_t), ("shared", c_bool), ("wait_ms", c_int64), ("cancel", c_void_p), ("value", Slice),
-                ("owner", Slice), ("lock_delay_ms", c_int64), ("block_ms", c_int64), ("hold_limit_ms", c_int64)]
+                ("owner", Slice), ("lock_delay_ms", c_int64), ("block_ms", c_int64), ("hold_limit_ms", c_int64),
+                ("scoped", c_bool)]
 
 
 class ElectorOptions(Structure):

@@ -1,9 +1,10 @@
 from __future__ import annotations
 
+import contextlib
 import ctypes
-from typing import Iterable
+from typing import Iterable, Iterator
 
-from . import _c, _own_shares, errors
+from . import _c, _own_holds, errors
 from ._c import Text, lib
 from ._call import Call
 from .attempt import Attempt
@@ -13,28 +14,20 @@ class Execution:
     """One call with an idempotency key. It exists before it asks, so that close() can undo it at any point."""
 
     def __init__(self, coordinator: _c.Handle, scope: Text, key: str) -> None:
-        self._coordinator, self._scope, self._key = coordinator, _c.slice_of(scope), key
+        self.coordinator, self._scope, self._key = coordinator, _c.slice_of(scope), key
         self.title = f"the operation {key!r} of {scope!r}"
         self._call = Call()
         self._attempt = _c.Handle(lib.tenure_attempt_free)
 
     def begin(self, fingerprint: Text, options: _c.BeginOptions) -> Attempt | bytes:
         """The right to run the operation, or its stored response."""
-        refusal = _own_shares.refusal(self._coordinator, options.lock) if options.wait_ms > 0 else None
-        if refusal:
-            # A stored response needs no lock, so the key is still tried.
-            options = _c.BeginOptions.from_buffer_copy(options)
-            options.wait_ms = 0
-        try:
-            self._start(fingerprint, options).wait()
-        except errors.Aborted:
-            if refusal:
-                raise refusal from None
-            raise
+        with self._unless_nested(options, blocks=True) as given:
+            self._start(fingerprint, given).wait()
         return self._result()
 
     async def begin_async(self, fingerprint: Text, options: _c.BeginOptions) -> Attempt | bytes:
-        await self._start(fingerprint, options).wait_async()
+        with self._unless_nested(options, blocks=False) as given:
+            await self._start(fingerprint, given).wait_async()
         return self._result()
 
     def begin_any(self, fingerprints: Iterable[Text], options: _c.BeginOptions) -> Attempt | bytes:
@@ -74,12 +67,26 @@ class Execution:
         if self._attempt:
             self.finish(errors.Unknown("abandoned")).free()  # a failure of this kind is never stored
 
+    @contextlib.contextmanager
+    def _unless_nested(self, options: _c.BeginOptions, blocks: bool) -> Iterator[_c.BeginOptions]:
+        """Refuses a wait for the caller's own lock. A stored response needs no lock, so the key is still tried."""
+        refusal = _own_holds.refusal(self.coordinator, options.lock, options.wait_ms, shared=False, blocks=blocks)
+        if refusal:
+            options = _c.BeginOptions.from_buffer_copy(options)
+            options.wait_ms = 0
+        try:
+            yield options
+        except errors.Aborted:
+            if refusal:
+                raise refusal from None
+            raise
+
     def _renew_call(self) -> None:
         self._call.free()
         self._call = Call()
 
     def _start(self, fingerprint: Text, options: _c.BeginOptions) -> Call:
-        return self._call.start(lib.tenure_begin_start, self._coordinator, self._scope, _c.slice_of(self._key),
+        return self._call.start(lib.tenure_begin_start, self.coordinator, self._scope, _c.slice_of(self._key),
                                 _c.slice_of(fingerprint), ctypes.byref(options))
 
     def _result(self) -> Attempt | bytes:

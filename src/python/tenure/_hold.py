@@ -14,12 +14,14 @@ import asyncio
 import ctypes
 import itertools
 import threading
-from typing import Iterator
+from concurrent.futures import Future
+from typing import Any, Iterator
 
-from . import _c, _own_shares, errors
+from . import _c, _own_holds, errors
 from ._c import lib
 from ._call import Call
 from ._log import log
+from ._pool_jobs import PoolJobs, run_afterwards
 from .signal import SLICE_MS, longest_block_ms
 
 # The holds that are not released. So no lock ends because its guard is collected.
@@ -38,6 +40,9 @@ class Hold:
     def __init__(self, coordinator: _c.Handle, name: _c.Slice, in_block: bool) -> None:
         self.coordinator, self.name = coordinator, name
         self.thread = threading.get_ident() if in_block else None  # the one that entered its `with` block
+        self.is_in_block = in_block  # until that block has ended
+        self.is_shared = False
+        self.jobs: PoolJobs | None = None  # those of its `async with` block
         self.guard = _c.Handle(lib.tenure_guard_free)
         self._task = 0
         self._call = Call()
@@ -46,20 +51,35 @@ class Hold:
     def is_held(self) -> bool:
         return self in held
 
+    @property
+    def is_async(self) -> bool:
+        return self._task != 0
+
     def acquire(self, options: _c.LockOptions) -> None:
-        if not options.shared and options.wait_ms > 0 and (refusal := _own_shares.refusal(self.coordinator, self.name)):
-            raise refusal
         if not self._ask(options, min(longest_block_ms(), SLICE_MS)):
             self._call.wait(self._spans_ms())
             self._take()
-        if options.shared:
-            _own_shares.add(self)
+        if options.shared or self.is_in_block:
+            _own_holds.add(self)
 
     async def acquire_async(self, options: _c.LockOptions) -> None:
         self._task = id(asyncio.current_task())
         if not self._ask(options, 0):
             await self._call.wait_async(self._spans_ms())
             self._take()
+        if self.is_in_block:
+            _own_holds.add(self)
+            self.jobs = PoolJobs(self.coordinator)
+            self.jobs.__enter__()
+
+    def end_block(self) -> None:
+        self.is_in_block = False
+        if self.jobs is not None:
+            self.jobs.__exit__()
+
+    def drop_after(self, jobs: list[Future[Any]]) -> None:
+        run_afterwards(jobs, self.drop, f"the block for the lock {self.name.text()!r} has ended, but its release waits "
+                       "for its job in a thread pool")
 
     def loss(self) -> errors.Error | None:
         try:
@@ -82,6 +102,7 @@ class Hold:
 
     def drop(self, *ignored: object) -> None:
         """Leaves the queue, or releases the lock in the background. It may be repeated."""
+        self.end_block()
         if not _c.exiting:
             self._call.free()
             with Call() as call:
@@ -90,9 +111,13 @@ class Hold:
             held.discard(self)
 
     def _ask(self, options: _c.LockOptions, block_ms: int) -> bool:
+        self.is_shared = options.shared
+        if refusal := _own_holds.refusal(self.coordinator, self.name, options.wait_ms, shared=options.shared,
+                                         blocks=not self.is_async):
+            raise refusal
         own = _c.LockOptions.from_buffer_copy(options)
         owner = b"hold %d" % next(_owners)
-        own.owner, own.block_ms = _c.Slice(owner, len(owner)), block_ms
+        own.owner, own.block_ms, own.scoped = _c.Slice(owner, len(owner)), block_ms, self.is_in_block
         self._call.start(lib.tenure_lock_start, self.coordinator, self.name, ctypes.byref(own))
         return self._take()
 

@@ -1,8 +1,8 @@
-"""Knows the jobs that an attempt, a term or a partition has in thread pools.
+"""Knows the jobs that an attempt, a lock's block, a term or a partition has in thread pools.
 
 A coroutine that is cancelled stops waiting for its job, which goes on. asyncio does not tell which jobs a task has
-given to a thread pool. So an attempt puts a PoolJobs into a context variable, which its child tasks inherit. Within an
-attempt, three wrapped functions report each job to the PoolJobs. Elsewhere they only pass the call on.
+given to a thread pool. So such work puts a PoolJobs into a context variable, which its child tasks inherit. Within that
+work, three wrapped functions report each job to the PoolJobs. Elsewhere they only pass the call on.
 
 - ThreadPoolExecutor.submit reports asyncio.to_thread, run_in_executor, Django's sync_to_async, and the application's
   own pools.
@@ -11,13 +11,15 @@ attempt, three wrapped functions report each job to the PoolJobs. Elsewhere they
   wrapped at the first attempt after AnyIO's import. If AnyIO lacks that function, the package wraps run_sync itself,
   and misses calls through an earlier `from anyio.to_thread import run_sync`.
 
-After a cancellation or a timeout, the attempt is abandoned when its running jobs have ended. The package does not see a
-plain Thread, or a job behind an asyncio future that was made outside the attempt.
+The package does not see a plain Thread, or a job behind an asyncio future that was made outside the work.
 
-An async `lead` or `work` with a `hold_limit` has a PoolJobs too. If its guard is lost, the work counts as ended only
-after those jobs. Otherwise each new term could leave one more thread hanging. Nor does it end while the event loop is
-blocked or stopped, so the process seeks no work that it cannot do. A coroutine on a stopped loop is given up only after
-close(), once the guard is invalid.
+After a cancellation or a timeout, an attempt is abandoned or a lock is released only when its running jobs have ended.
+After any other end, only the jobs count whose awaiting was cancelled, which a wrapped Future.cancel reports. The other
+jobs were meant to run in the background, and may themselves wait for the lock.
+
+An async `lead` or `work` has ended only after all its running jobs. Nor does it end while the event loop is blocked or
+stopped, so the process seeks no work that it cannot do. A coroutine on a stopped loop is given up only after close(),
+once the guard is invalid.
 """
 from __future__ import annotations
 
@@ -29,10 +31,10 @@ import functools
 import importlib
 import sys
 import threading
+import weakref
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Any, Callable
 
-from ._execution import Execution
 from ._log import log
 
 _NOTICE_AFTER_S = 10
@@ -41,12 +43,15 @@ _CANCELLATIONS = (asyncio.CancelledError, asyncio.TimeoutError, TimeoutError)
 # Several, if one idempotent function calls another. A task inherits them from the task that creates it.
 _collectors: contextvars.ContextVar[tuple[PoolJobs, ...]] = contextvars.ContextVar("tenure_pool_jobs", default=())
 _add_done_callback_unnoticed = Future.add_done_callback
+# The jobs that were running when somebody tried to cancel them.
+_given_up: weakref.WeakSet[Future[Any]] = weakref.WeakSet()
 
 
 class PoolJobs:
     """Collects the unfinished jobs that its `with` block begins or awaits, also through other tasks that it creates."""
 
-    def __init__(self) -> None:
+    def __init__(self, coordinator: object) -> None:
+        self.coordinator = coordinator
         self.is_collecting = False
         self._jobs: set[Future[Any]] = set()
 
@@ -66,12 +71,28 @@ class PoolJobs:
     def running(self) -> list[Future[Any]]:
         return [job for job in self._jobs.copy() if job.running()]
 
-    def close_afterwards(self, execution: Execution) -> None:
-        """Closes it when the running jobs have ended: at once, or on a new thread."""
-        if running := self.running():
-            threading.Thread(target=_wait_and_close, args=(running, execution), daemon=True).start()
-        else:
-            execution.close()
+    def left_behind(self, raised: BaseException | None) -> list[Future[Any]]:
+        """The running jobs that still count as the work of a block, which has ended with `raised`."""
+        was_cancelled = stems_from_cancellation(raised)
+        return [job for job in self.running() if was_cancelled or job in _given_up]
+
+
+def run_afterwards(jobs: list[Future[Any]], end: Callable[[], None], notice: str) -> None:
+    """Calls `end` when the jobs have ended: at once, or on a new thread. Logs `notice` if that takes long."""
+    def wait_and_end() -> None:
+        if concurrent.futures.wait(jobs, _NOTICE_AFTER_S).not_done:
+            log.warning("%s", notice)
+            concurrent.futures.wait(jobs)
+        end()
+
+    if jobs:
+        threading.Thread(target=wait_and_end, daemon=True).start()
+    else:
+        end()
+
+
+def is_inside_work_of(coordinator: object) -> bool:
+    return any(each.coordinator is coordinator for each in _current_collectors())
 
 
 def stems_from_cancellation(raised: BaseException | None) -> bool:
@@ -81,13 +102,6 @@ def stems_from_cancellation(raised: BaseException | None) -> bool:
             return True
         raised = raised.__context__
     return False
-
-
-def _wait_and_close(jobs: list[Future[Any]], execution: Execution) -> None:
-    if concurrent.futures.wait(jobs, _NOTICE_AFTER_S).not_done:
-        log.warning("%s has failed, but its retry waits for its job in a thread pool", execution.title)
-        concurrent.futures.wait(jobs)
-    execution.close()
 
 
 def _current_collectors() -> list[PoolJobs]:
@@ -103,6 +117,7 @@ def _wrap_concurrent_futures() -> None:
     """asyncio.to_thread() and run_in_executor() begin a job by submit(). wrap_future() awaits one by a callback."""
     submit = ThreadPoolExecutor.submit
     add_done_callback = Future.add_done_callback
+    cancel = Future.cancel
 
     @functools.wraps(submit)
     def collecting_submit(*arguments: Any, **keywords: Any) -> Future[Any]:
@@ -115,6 +130,13 @@ def _wrap_concurrent_futures() -> None:
         add_done_callback(job, fn)
         _collect(job)
 
+    @functools.wraps(cancel)
+    def noting_cancel(job: Future[Any]) -> bool:
+        if not (is_cancelled := cancel(job)) and job.running():
+            _given_up.add(job)
+        return is_cancelled
+
+    setattr(Future, "cancel", noting_cancel)
     setattr(ThreadPoolExecutor, "submit", collecting_submit)
     setattr(Future, "add_done_callback", collecting_add_done_callback)
 

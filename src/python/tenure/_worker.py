@@ -178,13 +178,13 @@ class Worker:
 
     def _work(self, function: _c.Function, guard: Guard, into: int) -> int:
         """Runs `lead` or `work`, and returns a code for C."""
-        jobs = PoolJobs()
+        jobs = PoolJobs(self._coordinator)
         run = self._until_lost(function, jobs) if is_async(function) else function
         try:
             with self._busy():
                 failure = self._run(run, guard, under=guard)
-                if not guard.valid:  # the coroutine may have hung in a thread, which no cancellation ends
-                    concurrent.futures.wait(jobs.running())
+                while threads := jobs.running():  # no cancellation ends them
+                    concurrent.futures.wait(threads)
             return code_for_c(failure, into)
         finally:
             guard._give_back()
@@ -197,8 +197,7 @@ class Worker:
             loss.add_done_callback(lambda done: done.cancelled() or done.exception() or task.cancel())
             with contextlib.ExitStack() as undo:
                 undo.callback(loss.cancel)
-                if self._hold_limit_ms != _c.FOREVER:
-                    undo.enter_context(jobs)
+                undo.enter_context(jobs)
                 await function(guard)
 
         return run

@@ -10,7 +10,7 @@ import threading
 import weakref
 from typing import Any, Callable, Mapping
 
-from . import _c, _hold, _worker, errors
+from . import _c, _hold, _pool_jobs, _worker, errors
 from ._c import Duration, Text, lib
 from ._call_thread import on_new_thread
 from ._call import Call
@@ -53,6 +53,8 @@ class Coordinator:
     def lock(self, name: Text, *, shared: bool = False, wait: Duration = None, cancel: Signal | None = None,
              value: Text = "", lock_delay: Duration = 0, hold_limit: Duration = None) -> Lock:
         """The lock of this name, for `with` or `async with`. It is not reentrant.
+
+        Inside the caller's own block for this lock, a wait without a limit raises FailedPrecondition.
 
         shared: Many can share the lock. A blocking wait for the exclusive lock raises FailedPrecondition if its caller
             still has a share. The caller is the thread or greenlet, in its contextvars context. In a thread pool of the
@@ -100,7 +102,9 @@ class Coordinator:
         on_error: Gets each error, such as an unreachable cluster. By default they go to the logger "tenure".
 
         An `async def` runs on the caller's event loop instead. `lead` is then cancelled when its term is lost.
-        `on_start` and `on_stop` are not cancelled.
+        `on_start` and `on_stop` are not cancelled. The elector also waits for the threads of `lead`, as of to_thread().
+
+        An elector without `lead`, `on_start` and `on_stop` ignores the grace.
         """
         return Elector(self._get(), election, lead, value=value, priority=priority, drain_timeout=drain_timeout,
                        restart_delay=restart_delay, hold_limit=hold_limit, ttl=ttl, on_start=on_start, on_stop=on_stop,
@@ -133,6 +137,7 @@ class Coordinator:
         weight: Members get partitions in proportion to it, but at most `partitions_max`.
         id: Names this member across restarts, such as its host.
         ttl, grace: Those of the member's own session, as in open(). The coordinator's do not apply.
+        drain_timeout: How long a partition stays valid after its `stop`. It moves only when `work` has returned.
         restart_delay: The pause after work that ends before its `stop`.
         hold_limit: As for a lock. This member takes a lost partition again only when its `work` has returned.
         """
@@ -180,8 +185,10 @@ class Coordinator:
 
         Drain your requests first, because their calls fail from now on.
 
-        It waits `limit` at most for the cluster, and logs a warning if others must wait for a lease to end. Inside
-        a function of an elector or a group, it returns at once and goes on in the background.
+        It waits for the functions of electors and groups without a limit. Then it waits up to half of `limit` for the
+        idempotent functions and `with` blocks of other threads. Work that goes on after that keeps all locks until it
+        ends, although their guards turn invalid. The cluster gets the rest of `limit`. A warning says if others must
+        wait. Inside a function of an elector or a group, it returns at once and goes on in the background.
         """
         limit_ms = _c.milliseconds(limit)
         handle = self._handle
@@ -204,8 +211,10 @@ class Coordinator:
             _hold.held -= {each for each in _hold.held.copy() if each.coordinator is handle and each.thread is None}
 
     async def close_async(self, limit: Duration = 10) -> None:
+        """close(), which also waits for this thread's other tasks. It does not wait inside work that it would await."""
+        is_inside_work = self._is_called_back() or _pool_jobs.is_inside_work_of(self._handle)
         ended = on_new_thread(functools.partial(self.close, limit))
-        if not self._is_called_back():
+        if not is_inside_work:
             await asyncio.wrap_future(ended)
 
     def __enter__(self) -> Coordinator:
@@ -295,6 +304,9 @@ def _close_at_exit() -> None:
     """Leaves a coordinator open if a daemon thread still works under its lock. That lock ends with its lease."""
     try:
         _worker.close_at_exit()
+        for hold in _hold.held.copy():
+            if hold.thread == threading.get_ident() and not hold.guard.inherited:  # its block can no longer go on
+                hold.drop()
         busy = [each.coordinator for each in _hold.held.copy() if each.thread not in (None, threading.get_ident())]
         for coordinator in list(_open):
             handle = coordinator._handle

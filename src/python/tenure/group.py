@@ -90,7 +90,7 @@ class WorkGroup(_worker.Worker):
         if self._loop_ends():
             partition._end(None)
             return
-        jobs = PoolJobs()
+        jobs = PoolJobs(self._coordinator)
         run = self._until_lost(self._function, jobs)
         self._calls.add(partition)
         task = self._submit(self._loop, lambda: run(partition), partition)
@@ -107,17 +107,15 @@ class WorkGroup(_worker.Worker):
                 self._tasks.pop(task).set_result(None)
 
         def end_after_jobs(_: object) -> None:
-            # The coroutine may have hung in a thread, which no cancellation ends.
-            hung = [] if partition.valid else jobs.running()
-            if hung:
-                hung[0].add_done_callback(end_after_jobs)
+            if threads := jobs.running():  # no cancellation ends them
+                threads[0].add_done_callback(end_after_jobs)
             else:
                 end()
 
         task.add_done_callback(end_after_jobs)
 
     def _await_tasks(self) -> None:
-        """Call it when the member has left. The tasks that remain then have lost their partitions."""
+        """Call it when the member has left. The partitions of the remaining tasks are invalid then."""
         self._has_left = True
         while concurrent.futures.wait(self._tasks.copy().values(), 1).not_done:
             if self._closing and self._loop is not None and not self._loop.is_running():

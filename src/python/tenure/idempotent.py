@@ -11,7 +11,7 @@ from . import _c, _django, _fingerprint, errors
 from ._c import Duration, Text
 from ._classes import Classes
 from ._execution import Execution
-from ._pool_jobs import PoolJobs, stems_from_cancellation
+from ._pool_jobs import PoolJobs, run_afterwards
 from ._results import Results
 from ._scopes import Scopes
 from ._worker import is_async, refuse_awaitable
@@ -174,7 +174,7 @@ class Idempotent:
 
     async def _run_async(self, execution: Execution, fingerprints: Iterable[Text],
                          operation: Callable[[Attempt], Awaitable[bytes]], lock: Text = "") -> bytes:
-        jobs = PoolJobs()
+        jobs = PoolJobs(execution.coordinator)
         has_outcome = False
         try:
             if not self._outlives_rollback:
@@ -196,10 +196,8 @@ class Idempotent:
                 await call.wait_async()
             return response
         except BaseException as raised:
-            if stems_from_cancellation(raised) and not has_outcome:
-                jobs.close_afterwards(execution)
-            else:
-                execution.close()
+            run_afterwards([] if has_outcome else jobs.left_behind(raised), execution.close,
+                           f"{execution.title} has failed, but its retry waits for its job in a thread pool")
             raise
 
 

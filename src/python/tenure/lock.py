@@ -1,5 +1,6 @@
 from __future__ import annotations
 
+import asyncio
 import sys
 import weakref
 from typing import TYPE_CHECKING, Any, Callable, Coroutine
@@ -10,6 +11,7 @@ from ._c import Duration, Text
 from ._call import Call
 from ._hold import Hold, held
 from ._log import log
+from ._pool_jobs import PoolJobs
 from .guard import Guard
 from .signal import Signal, address_of
 
@@ -33,12 +35,35 @@ class LockGuard(Guard):
 
 
 def _exit(block: Block, lock: Lock, raised: type[BaseException] | None, *details: object) -> None:
-    lock._end(block, raised, Hold.unlock)
+    lock._end(block, lock._hold_of(block, raised), raised, Hold.unlock)
 
 
-def _exit_async(block: Block, lock: Lock, raised: type[BaseException] | None,
+def _exit_async(block: Block, lock: Lock, raised: type[BaseException] | None, exception: BaseException | None = None,
                 *details: object) -> Coroutine[Any, Any, None]:
-    return _await_release(lock._end(block, raised, Hold.start_unlock), raised)
+    hold = lock._hold_of(block, raised)
+    if hold is not None and hold.jobs is not None and hold.jobs.running():
+        if block.hold:
+            block.detach()  # or the hold would end as soon as the statement drops its __aexit__
+        return _exit_beside_jobs(block, lock, hold, hold.jobs, raised, exception)
+    return _await_release(lock._end(block, hold, raised, Hold.start_unlock), raised)
+
+
+async def _exit_beside_jobs(block: Block, lock: Lock, hold: Hold, jobs: PoolJobs, raised: type[BaseException] | None,
+                            exception: BaseException | None) -> None:
+    """Ends a block whose jobs in thread pools still run. Those that count as its work keep the lock."""
+    try:
+        await asyncio.sleep(0)  # the block may just have cancelled a task, which passes that on to its job now
+    except BaseException:
+        hold.end_block()
+        hold.drop_after(jobs.running())
+        raise
+    if not (left := jobs.left_behind(exception)):
+        return await _await_release(lock._end(block, hold, raised, Hold.start_unlock), raised)
+    loss = hold.loss() if hold in held else None
+    hold.end_block()
+    hold.drop_after(left)
+    if loss and raised is None:
+        raise loss
 
 
 async def _await_release(call: Call | None, raised: object) -> None:
@@ -62,6 +87,8 @@ class Lock:
     The end of the block releases the lock. It raises an Error with `ownership_lost` if the lock was lost meanwhile,
     unless the block has raised an exception of its own. Threads and tasks may share a Lock. Their blocks contend like
     processes.
+
+    If an `async with` block is cancelled, or has cancelled its wait for a thread, the release waits for that thread.
 
     Ctrl-C ends a wait, and the process leaves the lock's queue. Such an exception from a signal handler can arrive at
     any point, and a `with` statement still releases its lock.
@@ -140,11 +167,14 @@ class Lock:
         with self._mutex():
             self._by_hand.pop(hold, None)
 
-    def _end(self, block: Block, raised: type[BaseException] | None,
+    def _hold_of(self, block: Block, raised: type[BaseException] | None) -> Hold | None:
+        return block.hold or self._end_by_hand(raised)
+
+    def _end(self, block: Block, hold: Hold | None, raised: type[BaseException] | None,
              release: Callable[[Hold], Call | None]) -> Call | None:
-        hold = block.hold or self._end_by_hand(raised)
         if hold is None:
             return None
+        hold.end_block()
         call, loss = None, None
         try:
             if hold in held:

@@ -1,7 +1,7 @@
-"""Finds out whether a blocking request for a lock would wait for a share of its own caller.
+"""Finds out whether a request for a lock would wait for a share or a `with` block of its own caller.
 
-The caller is a thread or greenlet, in one contextvars context, and in one job of a thread pool. A greenlet has a
-context of its own. Frameworks give one to each job of their pools, but the two pools of the standard library do not.
+The caller is a thread or greenlet, in one contextvars context, and in one job of a thread pool. A greenlet and a task
+have their own contexts. Frameworks give one to each job of their pools, but the standard library's two pools do not.
 """
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ class _Caller:
     def __init__(self) -> None:
         self.thread = threading.get_ident()
         self.job = _pool_job()
-        self.shares: dict[bytes, list[Hold]] = {}  # by the name of the lock; some may have ended
+        self.holds: dict[bytes, list[Hold]] = {}  # by the name of the lock; some may have ended
         self.sweep_at = 16
         _current.set(None)  # or the token would keep the earlier caller alive
         self.token = _current.set(self)
@@ -44,29 +44,37 @@ class _Caller:
 
 
 def add(hold: Hold) -> None:
-    """Records a share that a blocking call has got."""
+    """Records the hold of a `with` block, or a share that a blocking call has got."""
     caller = _current.get(None)
     if caller is None or not caller.is_current():
         caller = _Caller()
-    if len(caller.shares) >= caller.sweep_at:
-        caller.shares = {name: holds for name, holds in caller.shares.items() if any(each.is_held for each in holds)}
-        caller.sweep_at = 2 * len(caller.shares) + 16
+    if len(caller.holds) >= caller.sweep_at:
+        caller.holds = {name: holds for name, holds in caller.holds.items() if any(each.is_held for each in holds)}
+        caller.sweep_at = 2 * len(caller.holds) + 16
     name = hold.name.read()
-    caller.shares[name] = [each for each in caller.shares.get(name, ()) if each.is_held] + [hold]
+    caller.holds[name] = [each for each in caller.holds.get(name, ()) if each.is_held] + [hold]
 
 
-def refusal(coordinator: _c.Handle, name: _c.Slice) -> errors.Error | None:
-    """The error for a blocking wait for the exclusive lock, if its caller certainly still has a share of it."""
+def refusal(coordinator: _c.Handle, name: _c.Slice, wait_ms: int, *, shared: bool, blocks: bool) -> errors.Error | None:
+    """The error for a request that certainly waits for its own caller.
+
+    That is an endless wait inside the caller's block for the lock, or a blocking wait for a lock that it shares.
+    """
     caller = _current.get(None)
-    if caller is None:
+    if caller is None or wait_ms <= 0:
         return None
-    holds = caller.shares.get(name.read(), ())
-    if not any(each.coordinator is coordinator and each.is_held and each.loss() is None for each in holds):
+    holds = [each for each in caller.holds.get(name.read(), ())
+             if each.coordinator is coordinator and each.is_held and not (shared and each.is_shared)]
+    if blocks and any(each.is_shared and not each.is_async and each.loss() is None for each in holds):
+        message = f"this thread shares the lock {name.text()!r}, and would wait for itself: release it first"
+    elif wait_ms == _c.FOREVER and any(each.is_in_block and each.loss() is None for each in holds):
+        message = (f"this call is inside a `with` block for the lock {name.text()!r}, and would wait for itself for "
+                   "ever: take each lock only once")
+    else:
         return None
     if not caller.is_current():
         return None
-    error = errors.FailedPrecondition(f"this thread shares the lock {name.text()!r}, and would wait for itself: "
-                                      "release it first")
+    error = errors.FailedPrecondition(message)
     error.transient_conflict = True
     return error
 
