@@ -162,9 +162,10 @@ class Replica {
   // case.
   //
   // If all members stop together, the result does not say whether the data survives:
-  // - In memory it is OK, because no member is left that could wait. All keys are lost, and the log
-  //   warns of that.
-  // - With disks, some get kUnavailable, because they take the majority away. Nothing is lost.
+  // - In memory it can be OK, because no member is left that could wait. All keys are lost, and the
+  //   log warns of that.
+  // - With disks, some get kUnavailable, because they take the majority away. All stored data
+  //   stays. An outcome can be stored only until the majority has left.
   absl::Status Shutdown(
       DurationArg limit = absl::Seconds(20), absl::FunctionRef<void()> finish = [] {});
 

@@ -49,8 +49,9 @@ struct JobOptions {
   // The pause after a run that has failed or thrown. This replica keeps the tick meanwhile, and
   // then lets a waiting replica go first. If the next tick is due first, the failing tick is
   // skipped. If it is infinite, no replica retries while this one lives. Until it has a success,
-  // the replica also leaves each new tick to the others for up to 5 s. That time shrinks with each
-  // tick that fails elsewhere, so replicas that have all failed take turns.
+  // the replica also leaves each new tick to the others for 5 s. That time doubles with each tick
+  // that fails here, until it outweighs `clock_skew_max`. It shrinks with each tick that fails
+  // elsewhere, so replicas that have all failed take turns.
   DurationArg retry_delay = absl::Seconds(10);
   // Ends a run that hangs. After this time the run is no longer Valid(), its stop token fires, and
   // its result is ignored. Then another replica may take over. This replica starts no run until the

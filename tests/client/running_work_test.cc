@@ -189,7 +189,7 @@ const Kind kWithLock = {
                              {.cancel = host.cancel.get_token()}));
       });
     },
-    "under w", false};
+    "the lock w", false};
 
 const auto kAllKinds =
     ::testing::Values(kElector, kElectorWithOwnThread, kRunWithCallbacks, kJob, kGroup,
@@ -399,6 +399,17 @@ TEST_F(ShutdownWithWorkTest, LateFunctionOfWithLockSucceeds) {
   EXPECT_FALSE(first_.coordinator.Shutdown(Seconds(2)).ok());
   world_.RunFor(Seconds(1));
   EXPECT_EQ(result, absl::OkStatus());
+}
+
+TEST_F(ShutdownWithWorkTest, WithoutALimitTheGrantTurnsInvalidAndTheWaitGoesOn) {
+  ASSERT_NO_FATAL_FAILURE(Start(kJob));
+  BeginShutdown(absl::InfiniteDuration());
+  world_.RunFor(Seconds(60));
+  EXPECT_FALSE(running_->valid());
+  EXPECT_FALSE(shut_down_.has_value());
+  ExpectSuccessorOnlyAfterTheReturn();
+  world_.RunFor(Seconds(1));
+  EXPECT_EQ(shut_down_, absl::OkStatus());
 }
 
 TEST_F(ShutdownWithWorkTest, ResponseOfARunningHttpHandlerIsStored) {

@@ -211,9 +211,9 @@ TEST_F(MetricsTest, OperationsAreCountedAsReplayedOrRefused) {
   Settle();
   ASSERT_OK(begun.attempt.Complete("done"));
   EXPECT_EQ(store.Begin("k", "f")->state, Begun::State::kDone);
-  EXPECT_FALSE(store.Begin("k", "another").ok());
+  EXPECT_FALSE(store.Begin("k", "another").status().ok());
   ASSERT_OK(client_.SetLimits({.keys = 1}));
-  EXPECT_FALSE(store.Begin("k2", "f").ok());
+  EXPECT_FALSE(store.Begin("k2", "f").status().ok());
   Settle();
   EXPECT_EQ(Get("tenure_operations_replayed_total"), 2);
   EXPECT_EQ(Get("tenure_client_operations_replayed_total"), 2);

@@ -49,6 +49,18 @@ class Work:
         await guard.await_stop_async()
         task.cancel()
 
+    def start_and_stop(self, function):
+        tasks = []
+
+        async def on_start(guard):
+            tasks.append(asyncio.create_task(function(guard)))
+
+        async def on_stop():
+            tasks[-1].cancel()
+            await asyncio.wait(tasks)
+        self.worker = self.c.elector(self.name, on_start=on_start, on_stop=on_stop, **self.options())
+        return self.worker
+
     def run_loop(self, main):
         """The loop goes on after `main`, as that of a service does."""
         async def serve():
@@ -89,10 +101,18 @@ def async_with_block(work):
     work.run_loop(main)
 
 
+def with_block_in_a_coroutine(work):
+    async def main():
+        with work.c.lock(work.name) as guard:
+            await work.in_thread(guard)
+    work.run_loop(main)
+
+
 WORKERS = {
     'elector': lambda work: work.elect(work.function),
     'async elector': lambda work: work.keep_async(work.elect, work.in_thread),
     'async elector that leaves a thread': lambda work: work.keep_async(work.elect, work.leaving_a_thread),
+    'async on_start': lambda work: work.keep_async(work.start_and_stop, work.in_thread),
     'group': lambda work: work.join(work.function),
     'async group': lambda work: work.keep_async(work.join, work.in_thread),
     'async group that leaves a thread': lambda work: work.keep_async(work.join, work.leaving_a_thread),
@@ -102,6 +122,7 @@ CALLS = {
     'async idempotent': lambda work: work.run_loop(
         lambda: work.c.idempotent('s', wait=None).execute_async(work.name, '', work.in_thread)),
     'with': with_block,
+    'with in a coroutine': with_block_in_a_coroutine,
     'async with': async_with_block,
 }
 
@@ -219,12 +240,48 @@ class Blocks(OnMemory):
         async with self.c.lock('a'):
             pass
 
+    async def test_job_that_waits_in_its_pool_keeps_the_lock_of_a_block_that_raises(self):
+        pool = concurrent.futures.ThreadPoolExecutor(1)
+        self.addCleanup(pool.shutdown, wait=False)
+        pool.submit(self.job)
+        with self.assertRaises(KeyError):
+            async with self.c.lock('a'):
+                queued = pool.submit(int)
+                raise KeyError
+        self.assertFalse(self.is_free('a'))
+        queued.cancel()
+        async with self.c.lock('a'):
+            pass
+
     async def test_thread_that_is_meant_to_go_on_does_not_keep_the_lock(self):
         async with self.c.lock('a'):
             task = await self.start_job()
         self.assertTrue(self.is_free('a'))
         self.job_may_end.set()
         await task
+
+    async def test_job_that_waits_for_the_lock_does_not_keep_it(self):
+        def flush():
+            with self.c.lock('a'):
+                return 'flushed'
+        with self.assertRaises(KeyError):
+            async with self.c.lock('a'):
+                job = asyncio.get_running_loop().run_in_executor(None, flush)
+                raise KeyError
+        self.assertEqual(await asyncio.wait_for(job, PATIENCE), 'flushed')
+
+    async def test_close_async_inside_a_block_waits_for_an_elector(self):
+        leads, ended = asyncio.Event(), []
+
+        async def lead(term):
+            leads.set()
+            await term.await_stop_async()
+            ended.append(await asyncio.to_thread(int))
+        self.c.elector('e', lead)
+        await leads.wait()
+        async with self.c.lock('a'):
+            await self.c.close_async()
+            self.assertTrue(ended)
 
     async def test_close_does_not_wait_for_its_own_thread(self):
         with self.assertNoLogs('tenure'), self.assertRaises(tenure.Aborted), self.c.lock('a'):
@@ -265,6 +322,14 @@ class NestedWaits(OnMemory):
             self.c.lock('a', wait=0.01).acquire()
         with self.c.lock('a', shared=True), self.c.lock('a', shared=True):
             pass
+
+    async def test_second_share_is_refused_behind_a_writer(self):
+        with self.c.lock('a', shared=True):
+            writer = asyncio.create_task(self.c.lock('a').acquire_async())
+            await asyncio.sleep(0)
+            with self.assert_refused():
+                self.c.lock('a', shared=True).acquire()
+        (await writer).unlock()
 
     async def test_another_task_and_a_bare_guard_may_wait(self):
         async with self.c.lock('a'):

@@ -14,6 +14,7 @@
 #include "absl/status/statusor.h"
 #include "tenure/command.h"
 #include "tenure/errors.h"
+#include "tenure/held.h"
 
 namespace tenure {
 
@@ -31,6 +32,10 @@ struct WithStatus {
 };
 template <typename T>
 struct WithStatus<absl::StatusOr<T>> : WithStatus<T> {};
+template <typename Guard>
+struct WithStatus<Held<Guard>> {
+  using Type = Held<Guard>;
+};
 template <>
 struct WithStatus<absl::Status> {
   using Type = absl::Status;

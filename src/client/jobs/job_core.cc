@@ -142,7 +142,7 @@ absl::Status JobCore::FindTick() {
     return absl::InvalidArgumentError(
         "the schedule has forgotten a tick: its function must use its argument, and not the clock");
   }
-  if (age_of_own_failure_ > 0 && !tick_.has_succeeded && !tick_.has_run_here) ++age_of_own_failure_;
+  head_start_.OnNewTick();
   tick_ = {.due = *due, .next = *next, .is_settled = *due == absl::InfinitePast()};
   return absl::OkStatus();
 }

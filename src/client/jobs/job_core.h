@@ -14,6 +14,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "client/jobs/head_start.h"
 #include "client/jobs/tick_counts.h"
 #include "client/jobs/tick_keys.h"
 #include "client/session/session_group.h"
@@ -50,8 +51,6 @@ class JobCore : public std::enable_shared_from_this<JobCore> {
     std::optional<Instant> failure_kept_until = {};
     std::optional<ClusterId> cluster_of_failure = {};  // the last one that has had that failure
     Instant next_look_at_failure = {};
-    bool has_succeeded = false;
-    bool has_run_here = false;
     bool is_repeated = false;  // an operator has forgotten its failure
   };
   using AttemptPtr = std::shared_ptr<Attempt>;
@@ -105,9 +104,7 @@ class JobCore : public std::enable_shared_from_this<JobCore> {
   // ---- For the job's thread alone
   Tick tick_;
   absl::Time started_;
-  // 0 unless this replica's last run has failed. Otherwise 1, plus the number of later ticks that
-  // have passed without a success.
-  std::uint32_t age_of_own_failure_ = 0;
+  HeadStart head_start_;
   absl::Time accounted_for_ = absl::InfinitePast();  // the last tick that was done or reported
   // The ticks in the last listing of keys that were more than clock_skew_max ahead of this host's
   // clock. These ticks have been reported to `on_error`.

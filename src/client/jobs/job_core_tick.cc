@@ -26,8 +26,6 @@ namespace {
 
 // How often a replica reads the key of a failed tick.
 constexpr absl::Duration kFailureReadInterval = absl::Seconds(10);
-// How long a replica whose last run has failed leaves a new tick to the others.
-constexpr absl::Duration kHeadStartMax = absl::Seconds(5);
 
 // Returns the error for a failed run. The error omits the payloads of `why`, such as the one that
 // IsOwnershipLost() tests, so that it can always be stored as the tick's outcome.
@@ -54,8 +52,7 @@ absl::Time JobCore::TickBefore(absl::Time tick) const {
 void JobCore::OnOutcome(bool has_failed, Instant kept_until) {
   tick_.is_settled = true;
   accounted_for_ = tick_.due;
-  tick_.has_succeeded = !has_failed;
-  if (!has_failed) return;
+  if (!has_failed) return head_start_.OnSuccess();
   tick_.failure_kept_until = kept_until;
   tick_.next_look_at_failure = loop().Now();
 }
@@ -89,18 +86,16 @@ absl::Status JobCore::WatchFailure() {
   return absl::OkStatus();
 }
 
-// Without this, a replica whose runs fail near the next tick could be the first for each tick. If
-// all replicas have failed, the one whose failure is the oldest goes first. So they take turns
-// until one succeeds.
 void JobCore::LetOthersGoFirst() const {
-  const absl::Duration longest = std::min<absl::Duration>(
-      {kHeadStartMax, options_.late_limit / 2, (tick_.next - tick_.due) / 2});
-  const absl::Duration head_start = longest / age_of_own_failure_;
-  if (Lateness() < head_start) SleepWithinTick(head_start - Lateness(), worker_->ending());
+  const absl::Duration most =
+      std::min<absl::Duration>(options_.late_limit, tick_.next - tick_.due) / 2;
+  const absl::Duration head_start = head_start_.Length(options_.clock_skew_max, most);
+  if (head_start > absl::ZeroDuration() && Lateness() < head_start)
+    SleepWithinTick(head_start - Lateness(), worker_->ending());
 }
 
 absl::Status JobCore::RunTick() {
-  if (age_of_own_failure_ > 0) LetOthersGoFirst();
+  LetOthersGoFirst();
   if (IsTooLateToBegin()) {
     const absl::StatusOr<TickKeys::State> state = keys_.StateOf(tick_.due);
     if (!state.ok()) return state.status();
@@ -116,6 +111,9 @@ absl::Status JobCore::RunTick() {
   absl::StatusOr<Begun> begun =
       keys_.Begin(tick_.due, tick_.next - WallTime(), RetentionOfTick(), worker_->ending());
   if (!begun.ok()) return begun.status();
+  const bool is_new =
+      begun->state == Begun::State::kStarted && begun->attempt.recovery_point().empty();
+  if (!is_new && tick_.due < started_) head_start_.OnRunBeforeStart();
   if (begun->state == Begun::State::kDone)
     OnOutcome(!begun->outcome.result.ok(), asked_at + begun->outcome.expires_in);
   // Report the skipped tick now. The run that blocks this tick may hang, and then no later run
@@ -174,8 +172,7 @@ absl::Status JobCore::Hold(const AttemptPtr& attempt) {
     ShowNextDue(tick_.next);
     await_renewal();  // the checkpoint may have outlasted an outage
     const std::optional<absl::StatusOr<std::string>> result = Run(attempt, ++runs);
-    tick_.has_run_here = true;
-    age_of_own_failure_ = result.has_value() && result->ok() ? 0 : 1;
+    head_start_.OnOwnRun(/*has_succeeded=*/result.has_value() && result->ok());
     if (!result.has_value()) return absl::OkStatus();
     worker_->Report(result->status());
     if (result->ok() || runs == options_.runs_max) return Store(*attempt, *result);
@@ -240,9 +237,10 @@ std::optional<absl::StatusOr<std::string>> JobCore::Run(const AttemptPtr& attemp
             absl::StrCat("the run for '", key, "' still goes on, and delays the next tick. ",
                          "If it can hang, set a run_limit")));
       });
+  // A shutdown refuses new work before it has told each job to stop.
+  if (!BeginWork(*attempt, WorkRuns::kOnThisThread)) core->OnJobStop();
   absl::StatusOr<std::string> result = absl::CancelledError("it could not start");
-  if (core->status().ok() && !core->stop().stop_requested() &&
-      BeginWork(*attempt, WorkRuns::kOnThisThread)) {
+  if (core->status().ok() && !core->stop().stop_requested()) {
     JobRun run(*core);
     const absl::Status thrown = RunCatching("the function", [&] { result = function_(run); });
     if (!thrown.ok()) result = thrown;

@@ -39,6 +39,8 @@ class RunCore : public std::enable_shared_from_this<RunCore> {
   // Whether the run counts towards JobOptions::runs_max. False if the job was told to stop before
   // the run ended.
   bool counts() const { return counts_; }
+  // What `job_stop` causes. It may be repeated.
+  void OnJobStop();
 
   const Coordinator& coordinator() const { return coordinator_; }
   const Attempt& attempt() const { return *attempt_; }
@@ -49,8 +51,6 @@ class RunCore : public std::enable_shared_from_this<RunCore> {
   std::stop_token stop() const { return stop_.get_token(); }
 
  private:
-  void OnJobStop();
-
   const Coordinator coordinator_;  // keeps the timer's Loop alive
   const std::shared_ptr<Attempt> attempt_;
   const absl::Time due_;

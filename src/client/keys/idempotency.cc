@@ -605,8 +605,7 @@ class Execution : public std::enable_shared_from_this<Execution> {
 
 const std::string& IdempotencyStore::scope() const { return HandleCore::Of(core_)->name(); }
 
-absl::StatusOr<Begun> IdempotencyStore::Begin(TextArg key, TextArg fingerprint,
-                                              BeginOptions options) const {
+Held<Begun> IdempotencyStore::Begin(TextArg key, TextArg fingerprint, BeginOptions options) const {
   return client_internal::Await<Begun>(
       core_, client_internal::BlockingCaller::Around(
                  [&](auto done) { Begin(key, fingerprint, std::move(options), std::move(done)); }));

@@ -158,9 +158,16 @@ void SharedMutex::Lock(LockOptions options, LockCallback done) const {
 }
 
 Guard SharedMutex::LockShared(LockOptions options) const {
-  return client_internal::Await<LockGuard>(core_, BlockingCaller::Around([&](auto done) {
-                                             LockShared(std::move(options), std::move(done));
-                                           }));
+  const client_internal::LockScope* const scope = BlockingCaller::innermost_scope();
+  const bool only_tries = scope != nullptr && options.wait == absl::InfiniteDuration() &&
+                          !options.reentrant && HandleCore::Of(core_)->Refusal().ok() &&
+                          scope->Shares(*core_->shared_backend(), name());
+  if (only_tries) options.wait = absl::ZeroDuration();
+  const auto start = [&](auto done) { LockShared(std::move(options), std::move(done)); };
+  Guard guard = client_internal::Await<LockGuard>(core_, BlockingCaller::Around(start));
+  if (only_tries && absl::IsAborted(guard.status()))
+    return client_internal::NestedWaitStatus(name());
+  return guard;
 }
 void SharedMutex::LockShared(LockOptions options, LockCallback done) const {
   Acquire(core_, LockMode::kShared, std::move(options), std::move(done));

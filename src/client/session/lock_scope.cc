@@ -9,7 +9,6 @@
 #include "tenure/errors.h"
 
 namespace tenure::client_internal {
-namespace {
 
 absl::Status NestedWaitStatus(absl::string_view name) {
   return WithTransientConflict(absl::FailedPreconditionError(
@@ -17,8 +16,6 @@ absl::Status NestedWaitStatus(absl::string_view name) {
                    ", and would wait for itself for ever: take each lock only once, or several "
                    "together by AcquireAll")));
 }
-
-}  // namespace
 
 LockScope::LockScope(const Grant& grant, absl::string_view name, LockMode mode)
     : grant_(grant), name_(name), mode_(mode), outer_(BlockingCaller::ExchangeScope(this)) {}
@@ -38,6 +35,10 @@ bool LockScope::Blocks(const Backend& backend, absl::string_view name, LockMode 
     if (conflicts && scope->Holds(backend, name)) return true;
   }
   return false;
+}
+
+bool LockScope::Shares(const Backend& backend, absl::string_view name) const {
+  return Blocks(backend, name, LockMode::kExclusive) && !Blocks(backend, name, LockMode::kShared);
 }
 
 bool LockScope::BlocksPermits(const Backend& backend, const AcquireLock& wanted) const {

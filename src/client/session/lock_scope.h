@@ -12,6 +12,9 @@ namespace tenure::client_internal {
 
 class Grant;
 
+// The error of a call that would wait for a scope of its own thread.
+absl::Status NestedWaitStatus(absl::string_view name);
+
 // Lives on the stack of the function's thread. Scopes nest.
 class LockScope {
  public:
@@ -24,6 +27,9 @@ class LockScope {
   // An error if `request` to `backend` can be granted only after this scope or an outer one has
   // ended. Any thread may call it while the scope's thread blocks. Call it without a mutex held.
   absl::Status CheckEndlessWait(const Backend& backend, const Operation& request) const;
+  // Whether this scope or an outer one shares the lock. A further share then waits for itself only
+  // if a writer is queued.
+  bool Shares(const Backend& backend, absl::string_view name) const;
 
  private:
   bool Holds(const Backend& backend, absl::string_view name) const;

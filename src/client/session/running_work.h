@@ -20,7 +20,8 @@ class RunningWork {
   RunningWork(const Grant& grant, ThreadNumber thread)
       : group_(grant.core()->group()->shared_from_this()) {
     if (group_->InForkedChild()) return;
-    place_ = group_->work().Add({group_.get(), thread, grant.kind_prefix(), grant.name()},
+    const char* const kind = grant.kind() == GrantKind::kLock ? "the lock " : grant.kind_prefix();
+    place_ = group_->work().Add({group_.get(), thread, kind, grant.name()},
                                 [this] { return !group_->is_ending(); });
     may_begin_ = place_.has_value();
   }

@@ -140,7 +140,15 @@ absl::Status SessionGroup::AwaitWork(Loop& loop, absl::Duration limit) const {
   const WorkList::Selection others = WorkExcept(ThisThreadNumber());
   std::stop_source ended;
   work_->WhenEnded(others, [ended]() mutable { ended.request_stop(); });
-  if (!ended.stop_requested()) SleepUnlessStopped(loop, limit, ended.get_token());
+  const auto wait = [&](absl::Duration most) {
+    if (!ended.stop_requested()) SleepUnlessStopped(loop, most, ended.get_token());
+  };
+  if (limit == absl::InfiniteDuration()) {
+    // Work that watches only Valid() would never end.
+    wait(kValidWithoutLimit);
+    if (!ended.stop_requested()) DisownGrants();
+  }
+  wait(limit);
   std::vector<std::string> running = work_->Describe(others);
   if (running.empty()) return absl::OkStatus();
   constexpr std::size_t kNamedMax = 5;
@@ -155,10 +163,14 @@ absl::Status SessionGroup::AwaitWork(Loop& loop, absl::Duration limit) const {
       "leases end after this process: end the work when its stop fires, or raise the limit"));
 }
 
+void SessionGroup::DisownGrants() const {
+  for (const SessionPtr& session : LiveSessions())
+    session->DisownGrants("made invalid, because its coordinator was shut down");
+}
+
 // Bare guards and other sessions stay too, because the work may rely on any of them.
 void SessionGroup::CloseAfterWork() {
-  for (const SessionPtr& session : LiveSessions())
-    session->DisownGrants("given up, because its coordinator was shut down");
+  DisownGrants();
   work_->WhenEnded(WorkExcept(0), [weak = weak_from_this()] {
     const auto self = weak.lock();
     if (self == nullptr) return;

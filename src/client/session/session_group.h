@@ -106,6 +106,8 @@ class SessionGroup : public std::enable_shared_from_this<SessionGroup> {
 
   // Blocks until no RunningWork is left, except on the calling thread. After `limit`, returns an
   // error that names the work. Call EndWaits() first.
+  // An infinite `limit` makes all grants invalid after kValidWithoutLimit.
+  static constexpr absl::Duration kValidWithoutLimit = absl::Seconds(10);
   absl::Status AwaitWork(Loop& loop, absl::Duration limit) const;
   bool HasWork() const { return work_->Has(WorkExcept(0)); }
 
@@ -131,6 +133,7 @@ class SessionGroup : public std::enable_shared_from_this<SessionGroup> {
   WorkList::Selection WorkExcept(ThreadNumber thread) const {
     return {parent_ == nullptr ? nullptr : this, thread};
   }
+  void DisownGrants() const;
   void CloseAfterWork();
   StandardErrorLog& standard_error() const;
 

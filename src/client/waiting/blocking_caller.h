@@ -40,6 +40,7 @@ class BlockingCaller {
     };
   }
   static BlockedThread Take() { return std::exchange(current_, {}); }
+  static const LockScope* innermost_scope() { return innermost_; }
   // Sets this thread's innermost scope, and returns the earlier one.
   static const LockScope* ExchangeScope(const LockScope* scope) {
     return std::exchange(innermost_, scope);

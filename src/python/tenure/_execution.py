@@ -1,10 +1,9 @@
 from __future__ import annotations
 
-import contextlib
 import ctypes
-from typing import Iterable, Iterator
+from typing import Iterable
 
-from . import _c, _own_holds, errors
+from . import _c, _own_holds, _pool_jobs, errors
 from ._c import Text, lib
 from ._call import Call
 from .attempt import Attempt
@@ -67,25 +66,16 @@ class Execution:
         if self._attempt:
             self.finish(errors.Unknown("abandoned")).free()  # a failure of this kind is never stored
 
-    @contextlib.contextmanager
-    def _unless_nested(self, options: _c.BeginOptions, blocks: bool) -> Iterator[_c.BeginOptions]:
-        """Refuses a wait for the caller's own lock. A stored response needs no lock, so the key is still tried."""
-        refusal = _own_holds.refusal(self.coordinator, options.lock, options.wait_ms, shared=False, blocks=blocks)
-        if refusal:
-            options = _c.BeginOptions.from_buffer_copy(options)
-            options.wait_ms = 0
-        try:
-            yield options
-        except errors.Aborted:
-            if refusal:
-                raise refusal from None
-            raise
+    def _unless_nested(self, options: _c.BeginOptions, blocks: bool) -> _own_holds.UnlessNested[_c.BeginOptions]:
+        return _own_holds.UnlessNested(self.coordinator, options.lock, options, shared=False, blocks=blocks)
 
     def _renew_call(self) -> None:
         self._call.free()
         self._call = Call()
 
     def _start(self, fingerprint: Text, options: _c.BeginOptions) -> Call:
+        if options.wait_ms == _c.FOREVER and (lock := options.lock.read()):
+            _pool_jobs.note_endless_wait((id(self.coordinator), lock))
         return self._call.start(lib.tenure_begin_start, self.coordinator, self._scope, _c.slice_of(self._key),
                                 _c.slice_of(fingerprint), ctypes.byref(options))
 

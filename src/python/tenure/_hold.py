@@ -21,7 +21,7 @@ from . import _c, _own_holds, errors
 from ._c import lib
 from ._call import Call
 from ._log import log
-from ._pool_jobs import PoolJobs, run_afterwards
+from ._pool_jobs import LockName, PoolJobs, current_job, note_endless_wait, run_afterwards
 from .signal import SLICE_MS, longest_block_ms
 
 # The holds that are not released. So no lock ends because its guard is collected.
@@ -42,7 +42,7 @@ class Hold:
         self.thread = threading.get_ident() if in_block else None  # the one that entered its `with` block
         self.is_in_block = in_block  # until that block has ended
         self.is_shared = False
-        self.jobs: PoolJobs | None = None  # those of its `async with` block
+        self.jobs: PoolJobs | None = None  # those of its block, if that is part of a coroutine
         self.guard = _c.Handle(lib.tenure_guard_free)
         self._task = 0
         self._call = Call()
@@ -56,21 +56,23 @@ class Hold:
         return self._task != 0
 
     def acquire(self, options: _c.LockOptions) -> None:
-        if not self._ask(options, min(longest_block_ms(), SLICE_MS)):
-            self._call.wait(self._spans_ms())
-            self._take()
-        if options.shared or self.is_in_block:
+        with self._unless_nested(options) as given:
+            if not self._ask(given, min(longest_block_ms(), SLICE_MS)):
+                self._call.wait(self._spans_ms(given))
+                self._take()
+        if self.is_in_block:
+            self._begin_block()
+        elif options.shared:
             _own_holds.add(self)
 
     async def acquire_async(self, options: _c.LockOptions) -> None:
         self._task = id(asyncio.current_task())
-        if not self._ask(options, 0):
-            await self._call.wait_async(self._spans_ms())
-            self._take()
+        with self._unless_nested(options) as given:
+            if not self._ask(given, 0):
+                await self._call.wait_async(self._spans_ms(given))
+                self._take()
         if self.is_in_block:
-            _own_holds.add(self)
-            self.jobs = PoolJobs(self.coordinator)
-            self.jobs.__enter__()
+            self._begin_block()
 
     def end_block(self) -> None:
         self.is_in_block = False
@@ -79,7 +81,7 @@ class Hold:
 
     def drop_after(self, jobs: list[Future[Any]]) -> None:
         run_afterwards(jobs, self.drop, f"the block for the lock {self.name.text()!r} has ended, but its release waits "
-                       "for its job in a thread pool")
+                       "for its job in a thread pool", self._lock_name())
 
     def loss(self) -> errors.Error | None:
         try:
@@ -110,11 +112,18 @@ class Hold:
             self.guard.retire()
             held.discard(self)
 
-    def _ask(self, options: _c.LockOptions, block_ms: int) -> bool:
+    def _begin_block(self) -> None:
+        _own_holds.add(self)
+        if asyncio._get_running_loop() is not None:
+            self.jobs = PoolJobs(self.coordinator)
+            self.jobs.__enter__()
+
+    def _unless_nested(self, options: _c.LockOptions) -> _own_holds.UnlessNested[_c.LockOptions]:
         self.is_shared = options.shared
-        if refusal := _own_holds.refusal(self.coordinator, self.name, options.wait_ms, shared=options.shared,
-                                         blocks=not self.is_async):
-            raise refusal
+        return _own_holds.UnlessNested(self.coordinator, self.name, options, shared=options.shared,
+                                       blocks=not self.is_async)
+
+    def _ask(self, options: _c.LockOptions, block_ms: int) -> bool:
         own = _c.LockOptions.from_buffer_copy(options)
         owner = b"hold %d" % next(_owners)
         own.owner, own.block_ms, own.scoped = _c.Slice(owner, len(owner)), block_ms, self.is_in_block
@@ -136,14 +145,23 @@ class Hold:
             self.drop()
             raise
 
-    def _spans_ms(self) -> Iterator[int]:
+    def _lock_name(self) -> LockName:
+        return id(self.coordinator), self.name.read()
+
+    def _spans_ms(self, options: _c.LockOptions) -> Iterator[int]:
+        if options.wait_ms == _c.FOREVER:
+            note_endless_wait(self._lock_name())
         yield _LONG_WAIT_MS
         self._warn_if_nested()
         yield _c.FOREVER
 
     def _warn_if_nested(self) -> None:
+        holds = [each for each in held.copy() if each.name.read() == self.name.read()]
         # A task can wait for another one of its thread, but not if one of them blocks that thread.
-        if any(each.thread == threading.get_ident() and each.name.read() == self.name.read() and
-               (each._task == self._task or not each._task or not self._task) for each in held.copy()):
+        if any(each.thread == threading.get_ident() and (each._task == self._task or not each._task or not self._task)
+               for each in holds):
             log.warning("still waits for the lock %r, which a block holds that began on the same thread or task. A "
                         "lock is not reentrant, and that block may need this thread to end", self.name.text())
+        elif any(each.jobs is not None and current_job() in each.jobs.unfinished() for each in holds):
+            log.warning("still waits for the lock %r, in a thread that the block of that lock has begun. A lock is not "
+                        "reentrant, so that block must not await this thread", self.name.text())

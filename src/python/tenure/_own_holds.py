@@ -10,13 +10,14 @@ import sys
 import threading
 import types
 import weakref
-from concurrent.futures.thread import _WorkItem
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Generic, TypeVar
 
-from . import _c, errors
+from . import _c, _pool_jobs, errors
 
 if TYPE_CHECKING:
     from ._hold import Hold
+
+Options = TypeVar("Options", _c.LockOptions, _c.BeginOptions)
 
 _current: contextvars.ContextVar[_Caller | None] = contextvars.ContextVar("tenure.caller")
 
@@ -55,17 +56,40 @@ def add(hold: Hold) -> None:
     caller.holds[name] = [each for each in caller.holds.get(name, ()) if each.is_held] + [hold]
 
 
-def refusal(coordinator: _c.Handle, name: _c.Slice, wait_ms: int, *, shared: bool, blocks: bool) -> errors.Error | None:
-    """The error for a request that certainly waits for its own caller.
+class UnlessNested(Generic[Options]):
+    """Gives the options for a request. If that would wait for its own caller, they only try, and a failure is refused.
+
+    A try can still succeed: for a stored response, or for a second share while no writer waits.
+    """
+
+    def __init__(self, coordinator: _c.Handle, name: _c.Slice, options: Options, *, shared: bool, blocks: bool) -> None:
+        self._refusal = _refusal(coordinator, name, options.wait_ms, shared, blocks)
+        self._options: Options = options
+
+    def __enter__(self) -> Options:
+        if self._refusal is None:
+            return self._options
+        once = type(self._options).from_buffer_copy(self._options)
+        once.wait_ms = 0
+        return once
+
+    def __exit__(self, kind: object, raised: object, traceback: object) -> None:
+        if self._refusal is not None and isinstance(raised, errors.Aborted):
+            raise self._refusal from None
+
+
+def _refusal(coordinator: _c.Handle, name: _c.Slice, wait_ms: int, shared: bool, blocks: bool) -> errors.Error | None:
+    """The error for a request whose wait would be for its own caller.
 
     That is an endless wait inside the caller's block for the lock, or a blocking wait for a lock that it shares.
     """
     caller = _current.get(None)
     if caller is None or wait_ms <= 0:
         return None
-    holds = [each for each in caller.holds.get(name.read(), ())
-             if each.coordinator is coordinator and each.is_held and not (shared and each.is_shared)]
-    if blocks and any(each.is_shared and not each.is_async and each.loss() is None for each in holds):
+    holds = [each for each in caller.holds.get(name.read(), ()) if each.coordinator is coordinator and each.is_held]
+    if not holds:
+        return None
+    if blocks and not shared and any(each.is_shared and not each.is_async and each.loss() is None for each in holds):
         message = f"this thread shares the lock {name.text()!r}, and would wait for itself: release it first"
     elif wait_ms == _c.FOREVER and any(each.is_in_block and each.loss() is None for each in holds):
         message = (f"this call is inside a `with` block for the lock {name.text()!r}, and would wait for itself for "
@@ -84,8 +108,7 @@ def _pool_job() -> object:
     pool = sys.modules.get("multiprocessing.pool")
     frame: types.FrameType | None = sys._getframe(1)
     while frame is not None:
-        if frame.f_code is _WorkItem.run.__code__:
-            future = frame.f_locals["self"].future
+        if (future := _pool_jobs.job_in(frame)) is not None:
             return weakref.ref(future), future.done()  # its callbacks run there too
         if pool is not None and frame.f_code is pool.worker.__code__:
             return frame.f_locals.get("job"), frame.f_locals.get("i")

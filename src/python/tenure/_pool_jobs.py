@@ -13,29 +13,34 @@ work, three wrapped functions report each job to the PoolJobs. Elsewhere they on
 
 The package does not see a plain Thread, or a job behind an asyncio future that was made outside the work.
 
-After a cancellation or a timeout, an attempt is abandoned or a lock is released only when its running jobs have ended.
-After any other end, only the jobs count whose awaiting was cancelled, which a wrapped Future.cancel reports. The other
-jobs were meant to run in the background, and may themselves wait for the lock.
+An attempt that is cancelled or times out is abandoned only when its jobs have ended. The lock of a block that raises is
+released only then. After any other end, only the jobs count whose awaiting was cancelled, which a wrapped Future.cancel
+reports. The other jobs were meant to run in the background. So was a job that itself waits for the lock without a
+limit, which stops counting for that lock.
 
-An async `lead` or `work` has ended only after all its running jobs. Nor does it end while the event loop is blocked or
+An async `lead` or `work` has ended only after all its jobs. Nor does it end while the event loop is blocked or
 stopped, so the process seeks no work that it cannot do. A coroutine on a stopped loop is given up only after close(),
 once the guard is invalid.
 """
 from __future__ import annotations
 
 import asyncio
-import concurrent.futures
 import contextlib
 import contextvars
 import functools
 import importlib
 import sys
 import threading
+import time
+import types
 import weakref
 from concurrent.futures import Future, ThreadPoolExecutor
+from concurrent.futures.thread import _WorkItem
 from typing import Any, Callable
 
 from ._log import log
+
+LockName = tuple[int, bytes]  # the id() of a coordinator's handle, and the name
 
 _NOTICE_AFTER_S = 10
 _CANCELLATIONS = (asyncio.CancelledError, asyncio.TimeoutError, TimeoutError)
@@ -45,6 +50,8 @@ _collectors: contextvars.ContextVar[tuple[PoolJobs, ...]] = contextvars.ContextV
 _add_done_callback_unnoticed = Future.add_done_callback
 # The jobs that were running when somebody tried to cancel them.
 _given_up: weakref.WeakSet[Future[Any]] = weakref.WeakSet()
+# For each job and lock, an event that is set when the job has ended or waits for that lock.
+_ends: weakref.WeakKeyDictionary[Future[Any], dict[LockName | None, threading.Event]] = weakref.WeakKeyDictionary()
 
 
 class PoolJobs:
@@ -53,7 +60,7 @@ class PoolJobs:
     def __init__(self, coordinator: object) -> None:
         self.coordinator = coordinator
         self.is_collecting = False
-        self._jobs: set[Future[Any]] = set()
+        self._jobs: dict[Future[Any], bool] = {}  # whether each is known to be in a pool
 
     def __enter__(self) -> None:
         if "anyio" in sys.modules:
@@ -64,31 +71,70 @@ class PoolJobs:
     def __exit__(self, *exception: object) -> None:
         self.is_collecting = False
 
-    def add(self, job: Future[Any]) -> None:
-        self._jobs.add(job)
-        _add_done_callback_unnoticed(job, self._jobs.discard)
+    def add(self, job: Future[Any], is_in_pool: bool) -> None:
+        self._jobs[job] = is_in_pool or self._jobs.get(job, False)
+        _add_done_callback_unnoticed(job, self._forget)
 
-    def running(self) -> list[Future[Any]]:
-        return [job for job in self._jobs.copy() if job.running()]
+    def unfinished(self) -> list[Future[Any]]:
+        """The jobs that run, or wait in a pool. Any other pending Future may never end."""
+        return [job for job, is_in_pool in self._jobs.copy().items() if job.running() or (is_in_pool and not job.done())]
 
-    def left_behind(self, raised: BaseException | None) -> list[Future[Any]]:
-        """The running jobs that still count as the work of a block, which has ended with `raised`."""
-        was_cancelled = stems_from_cancellation(raised)
-        return [job for job in self.running() if was_cancelled or job in _given_up]
+    def given_up(self) -> list[Future[Any]]:
+        """The running jobs whose awaiting was cancelled."""
+        return [job for job in self.unfinished() if job in _given_up]
+
+    def _forget(self, job: Future[Any]) -> None:
+        self._jobs.pop(job, None)
 
 
-def run_afterwards(jobs: list[Future[Any]], end: Callable[[], None], notice: str) -> None:
-    """Calls `end` when the jobs have ended: at once, or on a new thread. Logs `notice` if that takes long."""
+def wait(jobs: list[Future[Any]], timeout_s: float | None = None, lock: LockName | None = None) -> bool:
+    """Waits until each job has ended, is cancelled, or waits for `lock`. False after the timeout."""
+    deadline_s = None if timeout_s is None else time.monotonic() + timeout_s
+    for job in jobs:
+        end = _end_of(job, lock)
+        _add_done_callback_unnoticed(job, functools.partial(_set, end))
+        if not end.wait(None if deadline_s is None else deadline_s - time.monotonic()):
+            return False
+    return True
+
+
+def run_afterwards(jobs: list[Future[Any]], end: Callable[[], None], notice: str, lock: LockName | None = None) -> None:
+    """Calls `end` after wait(): at once, or on a new thread. Logs `notice` if that takes long."""
     def wait_and_end() -> None:
-        if concurrent.futures.wait(jobs, _NOTICE_AFTER_S).not_done:
+        if not wait(jobs, _NOTICE_AFTER_S, lock):
             log.warning("%s", notice)
-            concurrent.futures.wait(jobs)
+            wait(jobs, None, lock)
         end()
 
     if jobs:
         threading.Thread(target=wait_and_end, daemon=True).start()
     else:
         end()
+
+
+def note_endless_wait(lock: LockName) -> None:
+    """The calling thread waits for `lock`. If it runs a job, the release of that lock must not wait for the job."""
+    if (job := current_job()) is not None:
+        _end_of(job, lock).set()
+
+
+def current_job() -> Future[Any] | None:
+    frame: types.FrameType | None = sys._getframe(1)
+    while frame is not None:
+        if (job := job_in(frame)) is not None:
+            return job
+        frame = frame.f_back
+    return None
+
+
+def job_in(frame: types.FrameType) -> Future[Any] | None:
+    """The job that this frame of a pool runs."""
+    job: Future[Any] | None = None
+    if frame.f_code is _WorkItem.run.__code__:
+        job = frame.f_locals["self"].future
+    elif frame.f_code is _run_as.__code__:
+        job = frame.f_locals["job"]
+    return job
 
 
 def is_inside_work_of(coordinator: object) -> bool:
@@ -104,13 +150,21 @@ def stems_from_cancellation(raised: BaseException | None) -> bool:
     return False
 
 
+def _end_of(job: Future[Any], lock: LockName | None) -> threading.Event:
+    return _ends.setdefault(job, {}).setdefault(lock, threading.Event())
+
+
+def _set(end: threading.Event, job: object) -> None:
+    end.set()
+
+
 def _current_collectors() -> list[PoolJobs]:
     return [each for each in _collectors.get() if each.is_collecting]
 
 
-def _collect(job: Future[Any]) -> None:
+def _collect(job: Future[Any], is_in_pool: bool) -> None:
     for collector in _current_collectors():
-        collector.add(job)
+        collector.add(job, is_in_pool)
 
 
 def _wrap_concurrent_futures() -> None:
@@ -122,13 +176,13 @@ def _wrap_concurrent_futures() -> None:
     @functools.wraps(submit)
     def collecting_submit(*arguments: Any, **keywords: Any) -> Future[Any]:
         job: Future[Any] = submit(*arguments, **keywords)
-        _collect(job)
+        _collect(job, is_in_pool=True)
         return job
 
     @functools.wraps(add_done_callback)
     def collecting_add_done_callback(job: Future[Any], fn: Callable[[Future[Any]], object]) -> None:
         add_done_callback(job, fn)
-        _collect(job)
+        _collect(job, is_in_pool=False)
 
     @functools.wraps(cancel)
     def noting_cancel(job: Future[Any]) -> bool:
@@ -152,7 +206,7 @@ def _wrap_anyio() -> None:
         if not _current_collectors():
             return await run_sync(func, *arguments, **options)
         job: Future[None] = Future()
-        _collect(job)
+        _collect(job, is_in_pool=True)
         try:
             return await run_sync(functools.partial(_run_as, job, func), *arguments, **options)
         finally:

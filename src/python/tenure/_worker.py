@@ -12,7 +12,7 @@ import threading
 import time
 from typing import Any, Callable, Collection, Iterator, Sequence, TypeVar, cast
 
-from . import _c, errors
+from . import _c, _pool_jobs, errors
 from ._call_thread import CallThread, on_new_thread
 from ._log import log
 from ._loop_watch import LoopWatch
@@ -183,8 +183,8 @@ class Worker:
         try:
             with self._busy():
                 failure = self._run(run, guard, under=guard)
-                while threads := jobs.running():  # no cancellation ends them
-                    concurrent.futures.wait(threads)
+                while threads := jobs.unfinished():  # no cancellation ends them
+                    _pool_jobs.wait(threads)
             return code_for_c(failure, into)
         finally:
             guard._give_back()

@@ -54,7 +54,8 @@ class Coordinator:
              value: Text = "", lock_delay: Duration = 0, hold_limit: Duration = None) -> Lock:
         """The lock of this name, for `with` or `async with`. It is not reentrant.
 
-        Inside the caller's own block for this lock, a wait without a limit raises FailedPrecondition.
+        Inside the caller's own block for this lock, a wait without a limit raises FailedPrecondition. Another task or
+        thread still waits, even if the block has started it.
 
         shared: Many can share the lock. A blocking wait for the exclusive lock raises FailedPrecondition if its caller
             still has a share. The caller is the thread or greenlet, in its contextvars context. In a thread pool of the
@@ -211,11 +212,19 @@ class Coordinator:
             _hold.held -= {each for each in _hold.held.copy() if each.coordinator is handle and each.thread is None}
 
     async def close_async(self, limit: Duration = 10) -> None:
-        """close(), which also waits for this thread's other tasks. It does not wait inside work that it would await."""
-        is_inside_work = self._is_called_back() or _pool_jobs.is_inside_work_of(self._handle)
+        """close(), which also waits for this thread's other tasks.
+
+        Inside a lock's block or an idempotent function, it waits only for the electors and groups.
+        """
+        handle, is_called_back = self._handle, self._is_called_back()
+        is_inside_work = _pool_jobs.is_inside_work_of(handle)
+        workers = _worker.workers_of(handle) if handle is not None and not handle.inherited else []
         ended = on_new_thread(functools.partial(self.close, limit))
-        if not is_inside_work:
-            await asyncio.wrap_future(ended)
+        if is_called_back:
+            return
+        if is_inside_work:
+            ended = on_new_thread(functools.partial(_worker.close_all, workers))
+        await asyncio.wrap_future(ended)
 
     def __enter__(self) -> Coordinator:
         return self

@@ -4,11 +4,12 @@ import contextlib
 import ctypes
 import threading
 import time
-from typing import Callable, Iterator
+from typing import Any, Callable, Iterator
 
-from . import _c, _worker, errors
+from . import _c, _pool_jobs, _worker, errors
 from ._c import Duration, Text, lib
 from ._call_thread import CallThread
+from ._pool_jobs import PoolJobs
 from .guard import Guard
 from .observer import Leader, leader_of
 
@@ -157,7 +158,23 @@ def _on_start(context: int, term: int, error: int) -> int:
         elector._thread = None
     if elector._on_start is None:
         return 0
-    return _worker.code_for_c(elector._run(elector._on_start, guard, under=guard, thread=elector._thread), error)
+    start = elector._on_start
+    if _worker.is_async(start):
+        start = _collecting_jobs(start, elector)
+    return _worker.code_for_c(elector._run(start, guard, under=guard, thread=elector._thread), error)
+
+
+def _collecting_jobs(on_start: Callable[[Guard], Any], elector: Elector) -> Callable[[Guard], object]:
+    """`on_stop` typically cancels the task that `on_start` has begun. The term then lasts until its threads end."""
+    jobs = PoolJobs(elector._coordinator)
+
+    async def start(guard: Guard) -> None:
+        jobs.__enter__()
+        await on_start(guard)
+
+    elector._until_stopped.callback(lambda: _pool_jobs.wait(jobs.given_up()))
+    elector._until_stopped.callback(jobs.__exit__)
+    return start
 
 
 def _on_stop(context: int, error: int) -> int:

@@ -107,7 +107,7 @@ class WorkGroup(_worker.Worker):
                 self._tasks.pop(task).set_result(None)
 
         def end_after_jobs(_: object) -> None:
-            if threads := jobs.running():  # no cancellation ends them
+            if threads := jobs.unfinished():  # no cancellation ends them
                 threads[0].add_done_callback(end_after_jobs)
             else:
                 end()

@@ -11,7 +11,7 @@ from . import _c, _django, _fingerprint, errors
 from ._c import Duration, Text
 from ._classes import Classes
 from ._execution import Execution
-from ._pool_jobs import PoolJobs, run_afterwards
+from ._pool_jobs import PoolJobs, run_afterwards, stems_from_cancellation
 from ._results import Results
 from ._scopes import Scopes
 from ._worker import is_async, refuse_awaitable
@@ -196,7 +196,8 @@ class Idempotent:
                 await call.wait_async()
             return response
         except BaseException as raised:
-            run_afterwards([] if has_outcome else jobs.left_behind(raised), execution.close,
+            left = jobs.unfinished() if stems_from_cancellation(raised) else jobs.given_up()
+            run_afterwards([] if has_outcome else left, execution.close,
                            f"{execution.title} has failed, but its retry waits for its job in a thread pool")
             raise
 

@@ -11,7 +11,6 @@ from ._c import Duration, Text
 from ._call import Call
 from ._hold import Hold, held
 from ._log import log
-from ._pool_jobs import PoolJobs
 from .guard import Guard
 from .signal import Signal, address_of
 
@@ -35,35 +34,44 @@ class LockGuard(Guard):
 
 
 def _exit(block: Block, lock: Lock, raised: type[BaseException] | None, *details: object) -> None:
-    lock._end(block, lock._hold_of(block, raised), raised, Hold.unlock)
+    hold = lock._hold_of(block, raised)
+    if hold is None or not _leave_to_jobs(block, hold, raised):
+        lock._end(block, hold, raised, Hold.unlock)
 
 
-def _exit_async(block: Block, lock: Lock, raised: type[BaseException] | None, exception: BaseException | None = None,
+def _exit_async(block: Block, lock: Lock, raised: type[BaseException] | None,
                 *details: object) -> Coroutine[Any, Any, None]:
     hold = lock._hold_of(block, raised)
-    if hold is not None and hold.jobs is not None and hold.jobs.running():
-        if block.hold:
-            block.detach()  # or the hold would end as soon as the statement drops its __aexit__
-        return _exit_beside_jobs(block, lock, hold, hold.jobs, raised, exception)
-    return _await_release(lock._end(block, hold, raised, Hold.start_unlock), raised)
+    if hold is None or hold.jobs is None or not hold.jobs.unfinished():
+        return _await_release(lock._end(block, hold, raised, Hold.start_unlock), raised)
+    if block.hold:
+        block.detach()  # or the hold would end as soon as the statement drops its __aexit__
+    return _exit_beside_jobs(block, lock, hold, raised)
 
 
-async def _exit_beside_jobs(block: Block, lock: Lock, hold: Hold, jobs: PoolJobs, raised: type[BaseException] | None,
-                            exception: BaseException | None) -> None:
-    """Ends a block whose jobs in thread pools still run. Those that count as its work keep the lock."""
+async def _exit_beside_jobs(block: Block, lock: Lock, hold: Hold, raised: type[BaseException] | None) -> None:
     try:
         await asyncio.sleep(0)  # the block may just have cancelled a task, which passes that on to its job now
-    except BaseException:
-        hold.end_block()
-        hold.drop_after(jobs.running())
+    except BaseException as interrupted:
+        if not _leave_to_jobs(block, hold, type(interrupted)):
+            hold.drop()
         raise
-    if not (left := jobs.left_behind(exception)):
-        return await _await_release(lock._end(block, hold, raised, Hold.start_unlock), raised)
+    if not _leave_to_jobs(block, hold, raised):
+        await _await_release(lock._end(block, hold, raised, Hold.start_unlock), raised)
+
+
+def _leave_to_jobs(block: Block, hold: Hold, raised: type[BaseException] | None) -> bool:
+    """Ends a block whose jobs in thread pools still count as its work, and keep the lock. False if it has none."""
+    if hold.jobs is None or not (left := hold.jobs.unfinished() if raised else hold.jobs.given_up()):
+        return False
     loss = hold.loss() if hold in held else None
+    if block.hold:
+        block.detach()
     hold.end_block()
     hold.drop_after(left)
     if loss and raised is None:
         raise loss
+    return True
 
 
 async def _await_release(call: Call | None, raised: object) -> None:
@@ -88,7 +96,8 @@ class Lock:
     unless the block has raised an exception of its own. Threads and tasks may share a Lock. Their blocks contend like
     processes.
 
-    If an `async with` block is cancelled, or has cancelled its wait for a thread, the release waits for that thread.
+    A block in a coroutine can leave a thread behind, as of asyncio.to_thread(). The release waits for that thread if
+    the block is cancelled, raises, or has cancelled its wait for the thread.
 
     Ctrl-C ends a wait, and the process leaves the lock's queue. Such an exception from a signal handler can arrive at
     any point, and a `with` statement still releases its lock.

@@ -193,6 +193,27 @@ TEST_F(ScheduledJobTest, HealthyReplicaGetsTheTicksAfterAllHaveFailedAlthoughTwo
   }
 }
 
+TEST_F(ScheduledJobTest, SickReplicaMakesWayAlthoughItsClockIsFarAhead) {
+  const JobOptions options = {.schedule = Every(Minutes(5)), .runs_max = 1};
+  a_.skew = Seconds(30);
+  Start(a_, Refuse, options);
+  Start(b_, Succeed, options);
+  world_.RunFor(Minutes(100));
+  EXPECT_GE(b_.job->counts().completed, 15);
+}
+
+TEST_F(ScheduledJobTest, SickReplicaMakesWayAlthoughItRestartsAfterEachFailure) {
+  const JobOptions options = {.schedule = Every(Minutes(5)), .runs_max = 1};
+  a_.skew = Seconds(1);
+  Start(b_, Succeed, options);
+  for (int tick = 0; tick < 10; ++tick) {
+    Start(a_, Refuse, options);
+    world_.RunFor(Minutes(5) + Seconds(10));
+    a_.job.reset();
+  }
+  EXPECT_GE(b_.job->counts().completed, 5);
+}
+
 TEST_F(ScheduledJobTest, FailureThatIsLostWithAllDataDoesNotRunAnew) {
   Start(a_, Refuse, {.runs_max = 1});
   RunUntil(Minutes(30));
@@ -362,6 +383,19 @@ TEST_F(ScheduledJobTest, OrderlyStopsDoNotCountAndPassTheTickOnAtOnce) {
   EXPECT_OK(Outcome(0));
   EXPECT_THAT(errors_, IsEmpty());
   EXPECT_TRUE(absl::IsCancelled(a_.job->status()) && absl::IsCancelled(b_.job->status()));
+}
+
+TEST_F(ScheduledJobTest, RunThatASlowShutdownRefusesDoesNotCount) {
+  Start(a_, UntilStopped, {.runs_max = 1});
+  Start(b_, Succeed, {.runs_max = 1});
+  const Leadership term = *b_.coordinator.election("e").Campaign();
+  const std::stop_callback slow(term.stop(), [this] { b_.node.SleepFor(Seconds(1)); });
+  b_.node.Run([this] { EXPECT_OK(b_.coordinator.Shutdown()); });
+  world_.RunFor(absl::Milliseconds(100));
+  a_.job->Stop();
+  world_.RunFor(Seconds(2));
+  Start(c_, Succeed, {.runs_max = 1});
+  EXPECT_THAT(runs_, ElementsAre("a 0/1", "c 0/1"));
 }
 
 TEST_F(ScheduledJobTest, RunThatFinishesDuringAStopIsValidAndIsNotRepeated) {

@@ -69,7 +69,8 @@ TEST_F(HabitsTest, OkOfATemporaryGuardDoesNotCompile) {
       m.Lock(), m.TryLock(), m.TryLockFor(1s), s.Lock(), s.TryLock(), s.TryLockFor(1s),
       s.LockShared(), s.TryLockShared(), s.TryLockSharedFor(1s), p.Acquire(), p.TryAcquire(),
       p.TryAcquireFor(1s), Coordinator().AcquireAll({}), Session().AcquireAll({}, {}),
-      KeptLocks().Lock("a"), Election().Campaign(), Election().Campaign("value")));
+      KeptLocks().Lock("a"), Election().Campaign(), Election().Campaign("value"),
+      IdempotencyStore().Begin("k", "")));
 }
 
 TEST_F(HabitsTest, GuardMovesBetweenItsResultAndAStatusOr) {
@@ -81,6 +82,15 @@ TEST_F(HabitsTest, GuardMovesBetweenItsResultAndAStatusOr) {
   deduced = absl::UnavailableError("");
   EXPECT_TRUE(IsFree(rival_, "a"));
   EXPECT_FALSE(IsFree(rival_, "b"));
+}
+
+TEST_F(HabitsTest, WithLockPassesOnTheResultOfAnInnerLock) {
+  const auto next = [&] {
+    return client_.mutex("a").WithLock([&] { return client_.mutex("b").TryLock(); });
+  };
+  const absl::StatusOr<LockGuard> first = next();
+  EXPECT_EQ(first->name(), "b");
+  EXPECT_TRUE(absl::IsAborted(next().status()));
 }
 
 // ---- WithLock

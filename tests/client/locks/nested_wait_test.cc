@@ -84,6 +84,17 @@ TEST_F(NestedWaitTest, PermitsAreRefusedOnlyIfTheOwnOnesLeaveTooFew) {
   }));
 }
 
+TEST_F(NestedWaitTest, SecondShareIsRefusedBehindAWriter) {
+  const SharedMutex shared = client_.shared_mutex("a");
+  EXPECT_OK(shared.WithSharedLock([&] {
+    rival_.mutex("a").Lock({}, [](const Guard& /*dropped*/) {});
+    world_.RunFor(absl::Seconds(1));
+    EXPECT_EQ(
+        EndOf([&](const auto& cancel) { return shared.LockShared({.cancel = cancel}).status(); }),
+        kRefused);
+  }));
+}
+
 TEST_F(NestedWaitTest, FiniteWaitAnotherThreadAndABareGuardStillWait) {
   EXPECT_OK(own_.WithLock([&] {
     EXPECT_TRUE(absl::IsAborted(own_.TryLockFor(absl::Seconds(1)).status()));
