@@ -15,7 +15,7 @@ add_custom_command(OUTPUT ${sources} ${headers}
 
 add_library(tenure_schema STATIC EXCLUDE_FROM_ALL ${sources})
 target_compile_features(tenure_schema PUBLIC cxx_std_23)
-target_compile_options(tenure_schema PRIVATE -w)
+target_compile_options(tenure_schema PRIVATE -w ${tenure_quiet_abseil})
 tenure_test_code(tenure_schema)
 # The generated files define the same names, so they cannot be compiled as one unit.
 set_target_properties(tenure_schema PROPERTIES UNITY_BUILD OFF)

@@ -13,6 +13,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "tenure/awaitable.h"
+#include "tenure/held.h"
 #include "tests/stress/actor.h"
 #include "tests/stress/calls.h"
 
@@ -82,13 +83,19 @@ std::function<void(T)> Answer(Actor& actor, Codes codes, std::type_identity_t<Th
   };
 }
 
+// The result of a call's callback form, for that of its blocking form.
+template <typename T>
+struct CallbackResult : std::type_identity<T> {};
+template <typename Guard>
+struct CallbackResult<tenure::Held<Guard>> : std::type_identity<absl::StatusOr<Guard>> {};
+
 // Makes a call and checks its answer. `call` must forward its arguments to the API function. It
 // gets none for the blocking form, and the callback for the other forms:
 //
 //   Ask(actor, kLockCodes, [&](auto... done) { return mutex.TryLock(std::move(done)...); }, then);
 //
 // `codes` are the error codes that the header documents. `awaitable` is for calls in awaitable.h.
-template <typename Call, typename T = std::invoke_result_t<Call>>
+template <typename Call, typename T = CallbackResult<std::invoke_result_t<Call>>::type>
 void Ask(Actor& actor, Codes codes, Call call, std::type_identity_t<Then<T>> then = {},
          const std::type_identity_t<std::function<co::Awaitable<T>()>>& awaitable = {}) {
   std::function<void(T)> answer = Answer<T>(actor, codes, std::move(then));
