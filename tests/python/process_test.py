@@ -161,7 +161,9 @@ class Process(OnCluster):
             nowhere = f'tenure.open("tenure://127.0.0.1:{port}")'
             quiet = self.start('try: c.lock("taken", wait=6).acquire()\nexcept tenure.Aborted: pass')
             waiters = {self.start(code): words for code, words in {
-                'with c.lock("nested"), c.lock("nested"): pass': "'nested'.*not reentrant",
+                'with c.lock("nested"), c.lock("nested", wait=600): pass': "'nested'.*not reentrant",
+                'import asyncio\nasync def main():\n  async with c.lock("pool"):\n'
+                '    await asyncio.to_thread(c.lock("pool").acquire)\nasyncio.run(main())': "'pool'.*not reentrant",
                 f'{nowhere}.lock("x").acquire()': f'wait.*{port}',
                 f'import asyncio; asyncio.run({nowhere}.idempotent("s").execute_async("k", "", id))': f'wait.*{port}',
             }.items()}

@@ -77,7 +77,8 @@ class PoolJobs:
 
     def unfinished(self) -> list[Future[Any]]:
         """The jobs that run, or wait in a pool. Any other pending Future may never end."""
-        return [job for job, is_in_pool in self._jobs.copy().items() if job.running() or (is_in_pool and not job.done())]
+        jobs = self._jobs.copy()
+        return [job for job, is_in_pool in jobs.items() if job.running() or (is_in_pool and not job.done())]
 
     def given_up(self) -> list[Future[Any]]:
         """The running jobs whose awaiting was cancelled."""
