@@ -253,7 +253,8 @@ tenure_code tenure_check_ready(tenure_coordinator* coordinator, int64_t timeout_
 // After half of that time, the guards turn invalid, and the error names the work. All that is held
 // then stays held until the work has ended. The same goes for work on the calling thread, which
 // causes no wait and no error. An attempt belongs to the thread that got it. After other errors,
-// others may have to wait until the leases end.
+// others may have to wait until the leases end. With TENURE_FOREVER, the guards turn invalid after
+// 10 s, and the wait goes on.
 tenure_code tenure_shutdown(tenure_coordinator* coordinator, int64_t limit_ms,
                             tenure_error** error);
 // Stops a replica's member at once, and waits for `log`. So free neither a replica nor a
