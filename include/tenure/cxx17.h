@@ -351,8 +351,10 @@ class [[nodiscard]] LockResult : public Result<LockGuard> {
   using Result::Result;
   LockResult(Result<LockGuard>&& result) : Result(std::move(result)) {}
 
+  // NOLINTBEGIN(bugprone-derived-method-shadowing-base-method): that is this class's purpose
   bool ok() const& { return Result::ok(); }
   KeepTheGuardInAVariable ok() const&& = delete;  // write: auto guard = coordinator.Lock(name);
+  // NOLINTEND(bugprone-derived-method-shadowing-base-method)
 };
 
 // The right to carry out an idempotent operation.
