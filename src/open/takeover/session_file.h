@@ -3,6 +3,7 @@
 #define TENURE_OPEN_TAKEOVER_SESSION_FILE_H_
 
 #include <cstddef>
+#include <cstdint>  // Debian 12's flat_hash_map.h lacks it
 #include <memory>
 #include <string>
 #include <vector>
