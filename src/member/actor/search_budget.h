@@ -3,6 +3,7 @@
 #define TENURE_MEMBER_ACTOR_SEARCH_BUDGET_H_
 
 #include <cstddef>
+#include <cstdint>  // Debian 12's flat_hash_map.h lacks it
 #include <deque>
 #include <utility>
 #include <vector>
