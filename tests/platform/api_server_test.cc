@@ -187,6 +187,39 @@ TEST_F(ApiServerTest, AcceptsAllVariantsRunsNoInitAndEvictsOneMemberAtATime) {
   Await("kubectl get -n shop pod replica-2");
 }
 
+TEST_F(ApiServerTest, RollingSetInMemoryTurnsToOnDeleteAndTheManualReplacesOnePodAtATime) {
+  server_->Must(R"(
+      kubectl create namespace shop
+      kubectl kustomize examples/kubernetes/embedded | sed '/^  updateStrategy:/,/type:/d' |
+        kubectl apply -n shop -f -)");
+  const std::string strategy =
+      "kubectl get -n shop statefulset replica -o jsonpath={.spec.updateStrategy.type}";
+  EXPECT_EQ(server_->Must(strategy), "RollingUpdate");
+  for (int ordinal = 0; ordinal < 3; ++ordinal) ASSERT_NO_FATAL_FAILURE(MakeReady(ordinal));
+  server_->Must("kubectl apply -n shop -k examples/kubernetes/embedded");
+  EXPECT_EQ(server_->Must(strategy), "OnDelete");
+
+  server_->Must(manual::Block("kubernetes_update_image"));
+  // This function plays the kubelet.
+  server_->Must(absl::StrCat(R"sh(
+      kubectl() {
+        case $1 in
+          exec) echo "${@: -1}" >>steps; return ;;
+          delete) echo "$4" >>steps ;;
+          wait) command kubectl patch -n shop "$4" --subresource=status \
+                  -p '{"status": {"conditions": [{"type": "Ready", "status": "True"}]}}' || return ;;
+        esac
+        command kubectl "$@"
+      }
+      )sh",
+                             manual::Block("kubernetes_replace_pods")));
+  EXPECT_EQ(
+      server_->Must("xargs <steps"),
+      "--may-stop-one pod/replica-2 --may-stop-one pod/replica-1 --may-stop-one pod/replica-0\n");
+  EXPECT_EQ(server_->Must("kubectl get -n shop pods -o jsonpath={..image} | xargs -n 1 | sort -u"),
+            "registry.example.com/tenure:2\n");
+}
+
 TEST_F(ApiServerTest, AcceptsTheCommandsForRulesAndCertificates) {
   server_->Must("for name in shop sales monitoring; do kubectl create namespace $name; done");
   for (const char* name : {"kubernetes_deploy_with_rules", "kubernetes_admit_with_rule",

@@ -36,7 +36,8 @@ StatefulSet::StatefulSet(Platform& platform, Manifests manifests, std::string na
       name_(manifests_.Of("StatefulSet").at("metadata").at("name")) {
   const Json& spec = manifests_.Of("StatefulSet").at("spec");
   EXPECT_EQ(spec.at("podManagementPolicy"), "Parallel");
-  EXPECT_FALSE(spec.contains("updateStrategy"));
+  EXPECT_EQ(spec.at("updateStrategy").at("type"),
+            spec.contains("volumeClaimTemplates") ? "RollingUpdate" : "OnDelete");
   EXPECT_TRUE(manifests_.HeadlessService().at("spec").value("publishNotReadyAddresses", false));
 }
 

@@ -1,4 +1,4 @@
-// Plays the controller of a StatefulSet with the policies Parallel and RollingUpdate.
+// Plays the controller of a StatefulSet with the policy Parallel. It updates one pod after another.
 #ifndef TENURE_TESTS_PLATFORM_STATEFUL_SET_H_
 #define TENURE_TESTS_PLATFORM_STATEFUL_SET_H_
 

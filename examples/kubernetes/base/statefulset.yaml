@@ -8,6 +8,10 @@ spec:
   serviceName: tenure
   # Otherwise no deleted pod is replaced while an earlier one is unready.
   podManagementPolicy: Parallel
+  # A stalled rolling update can delete all unready pods at once, which erases members in memory. `disks` turns it on.
+  updateStrategy:
+    type: OnDelete
+    rollingUpdate: null  # removes the default of an earlier rolling update
   selector:
     matchLabels:
       app.kubernetes.io/component: replica

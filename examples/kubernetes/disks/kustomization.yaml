@@ -7,6 +7,9 @@ resources:
 patches:
   - target: {kind: StatefulSet}
     patch: |
+      - op: replace
+        path: /spec/updateStrategy
+        value: {type: RollingUpdate}
       - op: add
         path: /spec/volumeClaimTemplates
         value:
