@@ -16,6 +16,8 @@ namespace tenure {
 //   kUnavailable  It cannot be opened or read
 absl::StatusOr<std::string> ReadFile(const std::string& path, std::size_t bytes_max,
                                      bool wait = true);
+// The same for a file that is open.
+absl::StatusOr<std::string> ReadToEnd(int descriptor, std::size_t bytes_max);
 
 }  // namespace tenure
 

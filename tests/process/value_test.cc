@@ -42,6 +42,26 @@ TEST_F(ValueCommandTest, ValueComesBackAsItWasTyped) {
   EXPECT_THAT(Value({"set", "v"}).err, HasSubstr("VALUE is required"));
 }
 
+TEST_F(ValueCommandTest, DashIsStandardInputUnlessItFollowsTwoDashesOrItsFlag) {
+  const auto pipe_in = [this](const std::string& input) {
+    return Tenure({"value", "set", "v", "-"}, cluster_.endpoints(), {.input = input}).Wait();
+  };
+  ASSERT_EQ(pipe_in(std::string("a\0b\n", 4)).status, 0);
+  EXPECT_THAT(pipe_in("").err, HasSubstr("standard input is empty"));
+  EXPECT_EQ(pipe_in(std::string(5000, 'x')).status, 64);
+  EXPECT_EQ(Value({"get", "v"}).out, std::string("a\0b\n\n", 5));
+  for (const std::string bytes : {"-", "--help", "--", "", "-h"}) {
+    for (const std::vector<std::string>& words : {std::vector<std::string>{"set", "v", "--", bytes},
+                                                  {"set", "--", "v", bytes},
+                                                  {"set", "v", "--value=" + bytes}}) {
+      Value({"erase", "v"});
+      EXPECT_EQ(Value(words).status, 0) << bytes;
+      EXPECT_EQ(Value({"get", "v"}).out, bytes + "\n");
+    }
+  }
+  EXPECT_EQ(Value({"set", "v", "a", "--", "b"}).status, 64);
+}
+
 TEST_F(ValueCommandTest, ConditionThatFailsOrIsEmptyWritesNothing) {
   const Coordinator coordinator = Open("tenure://" + cluster_.endpoints()).value();
   const LockGuard guard = coordinator.mutex("a:b").Lock({.wait = kPatience}).value();

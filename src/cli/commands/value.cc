@@ -9,6 +9,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "base/escape.h"
+#include "base/read_file.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/connection.h"
 #include "cli/io/print.h"
@@ -47,6 +48,16 @@ absl::StatusOr<int> ListAllValues(const Coordinator& coordinator, const ValueFla
   return ExitStatusOfList("value", printer.Finish());
 }
 
+// A producer that fails usually writes nothing, and that must not replace the value.
+absl::StatusOr<std::string> ValueFromStandardInput() {
+  constexpr std::size_t kBytesMax = 1 << 20;  // far above any cluster's limit
+  absl::StatusOr<std::string> bytes = ReadToEnd(STDIN_FILENO, kBytesMax);
+  if (bytes.ok() && !bytes->empty()) return bytes;
+  return absl::InvalidArgumentError(
+      bytes.ok() ? "standard input is empty. To store an empty value, give '' as VALUE"
+                 : absl::StrCat("cannot use standard input: ", bytes.status().message()));
+}
+
 absl::StatusOr<int> RunValueAction(const ValueFlags& flags) {
   const absl::StatusOr<Coordinator> coordinator = ConnectTo(flags.endpoints);
   if (!coordinator.ok()) return coordinator.status();
@@ -59,7 +70,10 @@ absl::StatusOr<int> RunValueAction(const ValueFlags& flags) {
     if (!erased.ok()) return erased;
     return kExitOk;
   }
-  const absl::StatusOr<Revision> written = shared.Set(flags.bytes, options);
+  const absl::StatusOr<std::string> bytes =
+      flags.bytes.has_value() ? *flags.bytes : ValueFromStandardInput();
+  if (!bytes.ok()) return bytes.status();
+  const absl::StatusOr<Revision> written = shared.Set(*bytes, options);
   if (!written.ok()) return written.status();
   return ExitStatusFor(Print("value", absl::StrCat(*written, "\n")));
 }

@@ -59,9 +59,8 @@ std::string DescribeParseError(const CLI::ParseError& error, const CLI::App& app
   // CLI11 calls a missing name "--name". The message uses the positional form instead, which users
   // normally type. --name is only for unusual names.
   const char* const name = app.got_subcommand("member") ? "ID is required" : "NAME is required";
-  return absl::StrReplaceAll(wrong, {{"--name is required", name},
-                                     {"--key is required", "KEY is required"},
-                                     {"--value is required", "VALUE is required"}});
+  return absl::StrReplaceAll(
+      wrong, {{"--name is required", name}, {"--key is required", "KEY is required"}});
 }
 
 // The long options of all subcommands, divided into those with a value ("--ttl") and those without.
@@ -144,6 +143,15 @@ std::optional<Ending> Prepare(const KnownOptions& known, std::vector<std::string
   }
   *arguments = std::move(prepared);
   return std::nullopt;
+}
+
+// In `value set`, `--` is followed by VALUE, or by NAME and VALUE. Appends those `words` to `own`.
+bool TakeAsValue(const std::vector<std::string>& words, std::vector<std::string>& own) {
+  if (own.empty() || own[0] != "value" || !std::ranges::contains(own, "set")) return false;
+  if (words.empty() || words.size() > 2) return false;
+  if (words.size() == 2) own.push_back("--name=" + words.front());
+  own.push_back("--value=" + words.back());
+  return true;
 }
 
 // Completes and normalizes `endpoints`, and returns the settings of the connection.
@@ -246,10 +254,11 @@ Invocation ParseArguments(const std::vector<std::string>& arguments,
                           const std::string& environment_endpoints, ConnectOptions* client) {
   // Everything after `--` belongs to COMMAND. CLI11 would split an argument such as `[a,b]`.
   const auto dashes = std::ranges::find(arguments, std::string("--"));
-  const bool has_command = dashes != arguments.end();
+  bool has_command = dashes != arguments.end();
   std::vector<std::string> own(arguments.begin(), dashes);
   std::vector<std::string> command;
   if (has_command) command.assign(dashes + 1, arguments.end());
+  if (has_command && TakeAsValue(command, own)) has_command = false;
   if (!own.empty() && own[0] == "help") {
     own.erase(own.begin());
     own.emplace_back("--help");

@@ -36,9 +36,13 @@ class ValueSubcommand final : public Subcommand {
     CLI::App* const list = value->add_subcommand("list", "List the values")->fallthrough();
     for (CLI::App* const action : {get_, set_, erase_})
       action->add_option("NAME,--name", flags_.name, "The value's name")->required();
-    set_->add_option("VALUE,--value", flags_.bytes,
-                     "The bytes to store. Write --value=VALUE if they may begin with a dash")
-        ->required();
+    CLI::Option* const word = set_->add_option(
+        "VALUE", word_, "The bytes to store. A dash stands for all of standard input");
+    set_->add_option_function<std::string>(
+            "--value", [this](const std::string& bytes) { flags_.bytes = bytes; },
+            "The same, but always taken as it is. So is a VALUE after --")
+        ->type_name("TEXT")
+        ->excludes(word);
     list->add_option("PREFIX,--name", flags_.name, "Only names that begin with this");
     for (CLI::App* const read : {get_, list})
       read->add_flag("--json", flags_.json, "One JSON object");
@@ -61,6 +65,11 @@ class ValueSubcommand final : public Subcommand {
                     : Chosen() == set_   ? ValueFlags::Action::kSet
                     : Chosen() == erase_ ? ValueFlags::Action::kErase
                                          : ValueFlags::Action::kList;
+    if (Chosen() == set_ && set_->count("--value") == 0) {
+      if (set_->count("VALUE") == 0)
+        return Usage("value", "VALUE is required; see `tenure value --help`");
+      if (word_ != "-") flags_.bytes = word_;
+    }
     return Chosen() == set_ || Chosen() == erase_ ? FinishConditions() : flags_;
   }
 
@@ -98,6 +107,7 @@ class ValueSubcommand final : public Subcommand {
   }
 
   ValueFlags flags_;
+  std::string word_;  // VALUE
   std::string revision_;
   std::string hold_;
   CLI::App* get_ = nullptr;
