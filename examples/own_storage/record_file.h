@@ -13,6 +13,7 @@
 #include <cerrno>
 #include <cstdint>
 #include <cstdio>
+#include <cstdlib>
 #include <optional>
 #include <string>
 #include <utility>
@@ -116,7 +117,9 @@ class RecordFile {
   static std::string Checksum(std::uint64_t offset, absl::string_view body) {
     const std::string covered = absl::StrCat(Word(offset), body);
     unsigned char digest[SHA256_DIGEST_LENGTH];
-    SHA256(reinterpret_cast<const unsigned char*>(covered.data()), covered.size(), digest);
+    const auto* const bytes = reinterpret_cast<const unsigned char*>(covered.data());
+    // A member starts only if OpenSSL has SHA-256.
+    if (SHA256(bytes, covered.size(), digest) == nullptr) std::abort();
     return std::string(digest, digest + 8);
   }
 

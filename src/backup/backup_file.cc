@@ -1,13 +1,10 @@
 #include "backup/backup_file.h"
 
-#include <openssl/evp.h>
-
 #include <algorithm>
 #include <utility>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "base/keep_openssl.h"
 #include "base/require.h"
 
 namespace tenure::backup {
@@ -64,26 +61,6 @@ std::optional<ClusterId> ClusterInHeader(absl::string_view bytes) {
   if (bytes.size() < kHeaderBytes || !absl::StartsWith(bytes, kMagic)) return std::nullopt;
   bytes.remove_prefix(kMagic.size());
   return PopNumber(&bytes) == kFormat ? ParseInfo(bytes).cluster : ClusterId();
-}
-
-// https://docs.openssl.org/3.0/man3/EVP_DigestInit/
-Checksum::Checksum() : context_(nullptr, EVP_MD_CTX_free) {
-  KeepOpenSsl();
-  context_.reset(EVP_MD_CTX_new());
-  Require(context_ != nullptr && EVP_DigestInit_ex(context_.get(), EVP_sha256(), nullptr) == 1,
-          "OpenSSL has SHA-256");
-}
-
-void Checksum::Add(absl::string_view bytes) {
-  Require(EVP_DigestUpdate(context_.get(), bytes.data(), bytes.size()) == 1,
-          "SHA-256 takes any bytes");
-}
-
-std::string Checksum::Finish() {
-  std::string sum(kChecksumBytes, '\0');
-  auto* const out = reinterpret_cast<unsigned char*>(sum.data());
-  Require(EVP_DigestFinal_ex(context_.get(), out, nullptr) == 1, "SHA-256 has a result");
-  return sum;
 }
 
 absl::Status BackupParser::Add(absl::string_view bytes) {

@@ -12,11 +12,10 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "base/sha256.h"
 #include "machine/machine.h"
 #include "machine/snapshot/snapshot.h"
 #include "tenure/backup.h"
-
-struct evp_md_ctx_st;
 
 namespace tenure::backup {
 
@@ -28,17 +27,6 @@ std::string EncodeHeader(const BackupInfo& info);
 // The cluster in the header that `bytes` begin with. Absent if they begin no backup. Empty for a
 // backup of an unknown format.
 std::optional<ClusterId> ClusterInHeader(absl::string_view bytes);
-
-// SHA-256.
-class Checksum {
- public:
-  Checksum();
-  void Add(absl::string_view bytes);
-  std::string Finish();
-
- private:
-  std::unique_ptr<evp_md_ctx_st, void (*)(evp_md_ctx_st*)> context_;
-};
 
 struct LoadedBackup {
   BackupInfo info;
@@ -67,7 +55,7 @@ class BackupParser {
   std::string tail_;  // the last bytes so far, which are the checksum if the file ends here
   std::uint64_t format_ = 0;
   std::optional<BackupInfo> info_;  // absent if the format is unknown
-  Checksum checksum_;
+  Sha256 checksum_;
   machine::SnapshotDecoder decoder_;
 };
 

@@ -18,6 +18,7 @@
 #include "backup/output_file.h"
 #include "base/cluster_list.h"
 #include "base/descriptor.h"
+#include "base/sha256.h"
 #include "member/bootstrap/genesis.h"
 #include "member/membership/restored_start.h"
 #include "member/snapshots/data_format.h"
@@ -129,6 +130,7 @@ absl::Status Store(LoadedBackup& loaded, raft::Configuration configuration, Clus
 }  // namespace backup
 
 absl::StatusOr<BackupInfo> CheckBackup(TextArg path, const BackupProgressCallback& progress) {
+  if (absl::Status hashes = CheckSha256(); !hashes.ok()) return hashes;
   const absl::StatusOr<backup::LoadedBackup> loaded = backup::Load(std::string(path), progress);
   if (!loaded.ok()) return loaded.status();
   return loaded->info;
@@ -136,6 +138,7 @@ absl::StatusOr<BackupInfo> CheckBackup(TextArg path, const BackupProgressCallbac
 
 absl::StatusOr<BackupInfo> RestoreBackup(TextArg path, Storage& storage,
                                          const RestoreOptions& options) {
+  if (absl::Status hashes = CheckSha256(); !hashes.ok()) return hashes;
   const absl::StatusOr<std::vector<Peer>> members = ParseClusterList(options.cluster);
   if (!members.ok()) return members.status();
   raft::Prng prng(options.seed);

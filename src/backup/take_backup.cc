@@ -122,7 +122,7 @@ class Download {
     const std::uint64_t bytes = part.bytes;
     const BackupInfo info = {part.cluster, part.revision, absl::FromUnixMillis(part.time_unix_ms),
                              part.keys, kHeaderBytes + bytes + kChecksumBytes};
-    Checksum checksum;
+    Sha256 checksum;
     const auto write = [&](absl::string_view data) {
       checksum.Add(data);
       return file_.Write(data);

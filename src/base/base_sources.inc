@@ -5,6 +5,7 @@
 #include "pacing_switches.cc"
 #include "read_file.cc"
 #include "require.cc"
+#include "sha256.cc"
 #include "tallies.cc"
 #include "text.cc"
 #include "tls_settings.cc"

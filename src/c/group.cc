@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "base/sha256.h"
 #include "c/arguments.h"
 #include "c/boundary.h"
 #include "c/coordinator.h"
@@ -146,7 +147,8 @@ tenure_code tenure_partition_of(tenure_slice key, uint32_t partitions, uint32_t*
     const absl::string_view text = arguments.Text(key, "key");
     if (partitions == 0) arguments.Refuse("partitions", "must be at least 1");
     arguments.Output(number, "number");
-    if (arguments.ok()) *number = tenure::PartitionOf(text, partitions);
-    return arguments.status();
+    absl::Status status = arguments.ok() ? tenure::CheckSha256() : arguments.status();
+    if (status.ok()) *number = tenure::PartitionOf(text, partitions);
+    return status;
   });
 }

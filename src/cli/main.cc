@@ -8,7 +8,10 @@
 #include <variant>
 #include <vector>
 
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
 #include "base/escape.h"
+#include "base/sha256.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/connection.h"
 #include "cli/flags/exit_status.h"
@@ -49,6 +52,13 @@ struct Dispatch {
   int operator()(const BenchFlags& flags) const { return RunBench(flags); }
 };
 
+int Run(const Invocation& invocation) {
+  const absl::Status hashes =
+      std::holds_alternative<Ending>(invocation) ? absl::OkStatus() : CheckSha256();
+  if (hashes.ok()) return std::visit(Dispatch(), invocation);
+  return Dispatch()(Ending{kExitUsage, absl::StrCat("tenure: ", hashes.message())});
+}
+
 // Bash ends a loop after ^C only if its child has died of the signal (bash(1), SIGNALS). Returns
 // where the signal is ignored, as in a container's first process.
 int EndBySigint() {
@@ -77,7 +87,7 @@ int main(int argc, char** argv) {
     for (const std::string& warning : tenure::cli::WarningsOfProgramVariables())
       tenure::cli::WriteErrorLine("tenure: " + warning);
   }
-  const int status = std::visit(tenure::cli::Dispatch(), invocation);
+  const int status = tenure::cli::Run(invocation);
   tenure::cli::FlushStandardError();
   return status == tenure::cli::kEndBySigint ? tenure::cli::EndBySigint() : status;
 }

@@ -10,7 +10,7 @@ namespace tenure::fuzz {
 namespace {
 
 std::string WithChecksum(absl::string_view content) {
-  backup::Checksum checksum;
+  Sha256 checksum;
   checksum.Add(content);
   return std::string(content) + checksum.Finish();
 }

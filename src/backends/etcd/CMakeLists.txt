@@ -1,7 +1,7 @@
 # The backend over etcd. The folders need no gRPC, so a simulation can run them.
 tenure_layer(etcd_core PART etcd
   DEPS tenure_client tenure_engine_backend tenure_machine tenure_base absl::any_invocable absl::status absl::statusor absl::str_format absl::strings
-    absl::time OpenSSL::Crypto)
+    absl::time)
 tenure_layer(etcd_grpc PART etcd
   DEPS tenure_config tenure_etcd_core tenure_transport_grpc gRPC::grpc++ absl::strings absl::time OpenSSL::Crypto)
 

@@ -15,6 +15,7 @@
 #include "backends/etcd/uri.h"
 #include "base/host_port.h"
 #include "base/loopback.h"
+#include "base/sha256.h"
 #include "base/text.h"
 #include "transport/grpc/fork.h"
 #include "transport/grpc/grpc_loop.h"
@@ -53,6 +54,7 @@ absl::Status CheckPasswordIsProtected(const std::vector<std::string>& endpoints,
 }  // namespace
 
 absl::StatusOr<Coordinator> Connect(std::vector<std::string> endpoints, ConnectOptions options) {
+  if (absl::Status hashes = CheckSha256(); !hashes.ok()) return hashes;
   if (absl::Status valid = CheckPlace(endpoints, options.prefix); !valid.ok()) return valid;
   if (absl::Status safe = CheckPasswordIsProtected(endpoints, options); !safe.ok()) return safe;
   if (absl::Status may = net::CheckFork(); !may.ok()) return may;

@@ -16,6 +16,7 @@
 #include "backends/k8s/curl_http.h"
 #include "backends/k8s/engine.h"
 #include "backends/k8s/lease.h"
+#include "base/sha256.h"
 
 namespace tenure::k8s {
 namespace {
@@ -65,6 +66,7 @@ absl::Status CheckOptions(const ConnectOptions& options) {
 }  // namespace
 
 absl::StatusOr<Coordinator> Connect(ConnectOptions options) {
+  if (absl::Status hashes = CheckSha256(); !hashes.ok()) return hashes;
   absl::Status usable = options.server.empty() ? CompleteFromPod(options) : absl::OkStatus();
   while (absl::EndsWith(options.server, "/")) options.server.pop_back();
   if (usable.ok()) usable = CheckOptions(options);

@@ -7,6 +7,7 @@
 
 #include "absl/time/clock.h"
 #include "base/on_loop.h"
+#include "base/sha256.h"
 #include "base/threadless_loop.h"
 #include "loop/turn_budget.h"
 #include "machine/limit_rules.h"
@@ -292,6 +293,7 @@ void LocalBackend::Shutdown() {
 namespace tenure {
 
 absl::StatusOr<Coordinator> OpenLocal(CoordinatorOptions options) {
+  if (absl::Status hashes = CheckSha256(); !hashes.ok()) return hashes;
   std::shared_ptr<Backend> backend = backends::LocalBackend::New();
   if (absl::Status runs = backend->loop().status(); !runs.ok()) return runs;
   return Coordinator(std::move(backend), std::move(options));

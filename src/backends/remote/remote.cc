@@ -14,6 +14,7 @@
 #include "absl/strings/string_view.h"
 #include "backends/remote/replicated.h"
 #include "base/host_port.h"
+#include "base/sha256.h"
 
 namespace tenure {
 namespace {
@@ -45,6 +46,7 @@ absl::StatusOr<ClusterId> ParseClusterId(absl::string_view text) {
 
 absl::StatusOr<Coordinator> OpenRemote(std::shared_ptr<Loop> loop, LinkFactory links,
                                        RemoteOptions options) {
+  if (absl::Status hashes = CheckSha256(); !hashes.ok()) return hashes;
   if (loop == nullptr || links == nullptr) {
     return absl::InvalidArgumentError("OpenRemote needs a Loop and a LinkFactory");
   }

@@ -1,7 +1,6 @@
 #include "cli/supervisor/kept_output.h"
 
 #include <fcntl.h>
-#include <openssl/sha.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 
@@ -16,7 +15,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
-#include "base/require.h"
+#include "base/sha256.h"
 #include "cli/io/system_error.h"
 
 namespace tenure::cli {
@@ -28,12 +27,7 @@ constexpr absl::string_view kCommandField = " command=";
 }  // namespace
 
 std::string DigestOfCommand(const std::vector<std::string>& words) {
-  const std::string joined = absl::StrJoin(words, absl::string_view("\0", 1));
-  unsigned char digest[SHA256_DIGEST_LENGTH] = {};
-  const bool done = SHA256(reinterpret_cast<const unsigned char*>(joined.data()), joined.size(),
-                           digest) != nullptr;
-  Require(done, "OpenSSL has SHA-256");
-  return absl::WebSafeBase64Escape({reinterpret_cast<const char*>(digest), sizeof(digest)});
+  return absl::WebSafeBase64Escape(Sha256Of(absl::StrJoin(words, absl::string_view("\0", 1))));
 }
 
 // The encoding is one readable line with the exit status and the output's size, followed by the

@@ -1,20 +1,15 @@
 #include "tenure/idempotency.h"
 
-#include <openssl/evp.h>
-
 #include <algorithm>
-#include <array>
 #include <atomic>
 #include <cstdint>
-#include <cstdlib>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "base/keep_openssl.h"
+#include "base/sha256.h"
 #include "client/core/handle_core.h"
 #include "client/core/ownership.h"
 #include "client/errors/describe.h"
@@ -163,17 +158,7 @@ bool MayRetry(const absl::Status& failure) {
          absl::IsDeadlineExceeded(failure) || absl::IsUnknown(failure);
 }
 
-std::string Fingerprint(TextArg bytes) {
-  KeepOpenSsl();
-  std::array<unsigned char, EVP_MAX_MD_SIZE> digest;
-  unsigned int length = 0;
-  // Fails only if memory runs out. An empty digest would make all requests look identical.
-  if (EVP_Digest(bytes.data(), bytes.size(), digest.data(), &length, EVP_sha256(), nullptr) != 1) {
-    std::abort();
-  }
-  return absl::BytesToHexString(
-      absl::string_view(reinterpret_cast<const char*>(digest.data()), length));
-}
+std::string Fingerprint(TextArg bytes) { return HexSha256Of(bytes); }
 
 absl::StatusOr<std::string> OutcomeOf(const OperationDescription& description) {
   if (description.state == OperationState::kDone) return description.response;
@@ -203,6 +188,10 @@ const std::string& Attempt::scope() const {
 }
 const std::string& Attempt::key() const {
   return core_ == nullptr ? HandleCore::Of(nullptr)->name() : core_->grant.name();
+}
+std::string Attempt::unique_key() const {
+  constexpr std::size_t kDigits = 32;
+  return core_ == nullptr ? "" : Fingerprint(scope() + '\0' + key()).substr(0, kDigits);
 }
 Revision Attempt::token() const { return core_ == nullptr ? 0 : core_->grant.token(); }
 std::uint64_t Attempt::number() const { return core_ == nullptr ? 0 : core_->number; }

@@ -19,6 +19,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/descriptor.h"
 #include "base/require.h"
+#include "base/sha256.h"
 #include "base/threads/close_on_fork.h"
 #include "tenure/errors.h"
 
@@ -214,6 +215,7 @@ absl::Status SystemDirectory::Scan(const std::string& file,
 
 absl::StatusOr<std::unique_ptr<Directory>> LockDirectory(const std::string& path,
                                                          bool for_restore) {
+  if (absl::Status hashes = CheckSha256(); !hashes.ok()) return hashes;
   if (path.empty()) return absl::InvalidArgumentError("a storage on disk needs a directory");
   // SQLite could open a file outside the locked directory (https://sqlite.org/uri.html).
   if (path.starts_with("file:")) {

@@ -1,10 +1,8 @@
 #include "storage/sqlite/format.h"
 
-#include <openssl/evp.h>
 #include <openssl/rand.h>
 
 #include <algorithm>
-#include <cstdlib>
 #include <initializer_list>
 #include <memory>
 #include <utility>
@@ -13,6 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "base/keep_openssl.h"
+#include "base/sha256.h"
 #include "codec/decoder.h"
 #include "codec/encoder.h"
 #include "codec/log_fields.h"
@@ -79,19 +78,11 @@ enum class What : char { kEntry = 'e', kPiece = 'p', kSeal = 's', kHead = 'h' };
 // The digest of the tag `what` and the concatenated `parts`. For each tag, all parts but the last
 // have fixed lengths, so the concatenation is unambiguous.
 Digest DigestOf(What what, std::initializer_list<absl::string_view> parts) {
-  KeepOpenSsl();
-  const std::unique_ptr<EVP_MD_CTX, void (*)(EVP_MD_CTX*)> context(EVP_MD_CTX_new(),
-                                                                   EVP_MD_CTX_free);
-  std::array<unsigned char, EVP_MAX_MD_SIZE> whole;
   const char tag = static_cast<char>(what);
-  bool done = context != nullptr && EVP_DigestInit_ex(context.get(), EVP_sha256(), nullptr) == 1 &&
-              EVP_DigestUpdate(context.get(), &tag, 1) == 1;
-  for (const absl::string_view part : parts) {
-    done = done && EVP_DigestUpdate(context.get(), part.data(), part.size()) == 1;
-  }
-  // Hashing fails only if memory runs out. The process then aborts, because without digests it
-  // could not detect damaged data.
-  if (!done || EVP_DigestFinal_ex(context.get(), whole.data(), nullptr) != 1) std::abort();
+  Sha256 sha256;
+  sha256.Add({&tag, 1});
+  for (const absl::string_view part : parts) sha256.Add(part);
+  const std::string whole = sha256.Finish();
   Digest digest;
   std::copy_n(whole.begin(), digest.size(), digest.begin());
   return digest;
@@ -142,7 +133,7 @@ absl::StatusOr<Nonce> DrawNonce() {
   KeepOpenSsl();
   Nonce nonce;
   if (RAND_bytes(reinterpret_cast<unsigned char*>(nonce.data()), nonce.size()) != 1) {
-    return absl::UnavailableError("no random number can be had");
+    return absl::UnavailableError("OpenSSL gives no random number: check openssl.cnf");
   }
   return nonce;
 }

@@ -51,10 +51,12 @@ Protocol DetectProtocol(absl::string_view first_bytes) {
   const std::unique_ptr<SSL, decltype(&SSL_free)> ssl(SSL_new(context), SSL_free);
   if (ssl == nullptr) return Protocol::kInvalidTls;
   BIO* const in = BIO_new_mem_buf(first_bytes.data(), static_cast<int>(first_bytes.size()));
+  BIO* const out = BIO_new(BIO_s_null());
+  SSL_set_bio(ssl.get(), in, out);
+  if (in == nullptr || out == nullptr) return Protocol::kInvalidTls;
   BIO_set_mem_eof_return(in, -1);  // the buffer's end means "retry", not EOF
-  SSL_set_bio(ssl.get(), in, BIO_new(BIO_s_null()));
   Protocol protocol = Protocol::kInvalidTls;
-  SSL_set_app_data(ssl.get(), &protocol);
+  if (SSL_set_app_data(ssl.get(), &protocol) != 1) return protocol;
   const bool wants_more = SSL_get_error(ssl.get(), SSL_accept(ssl.get())) == SSL_ERROR_WANT_READ;
   ERR_clear_error();
   return wants_more && first_bytes.size() < kFirstBytesMax ? Protocol::kUnknownYet : protocol;

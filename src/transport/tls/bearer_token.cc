@@ -1,16 +1,15 @@
 #include "transport/tls/bearer_token.h"
 
-#include <openssl/sha.h>
 #include <sys/stat.h>
 
 #include <cstddef>
 
 #include "absl/status/status.h"
 #include "absl/strings/ascii.h"
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "base/loopback.h"
 #include "base/read_file.h"
+#include "base/sha256.h"
 #include "base/text.h"
 
 namespace tenure::net {
@@ -50,10 +49,6 @@ absl::StatusOr<std::string> BearerTokenFor(const std::string& address, const std
                                                      : "' cannot be read, or is empty"));
 }
 
-std::string DigestOf(absl::string_view token) {
-  unsigned char digest[SHA256_DIGEST_LENGTH];
-  SHA256(reinterpret_cast<const unsigned char*>(token.data()), token.size(), digest);
-  return absl::BytesToHexString({reinterpret_cast<const char*>(digest), sizeof(digest)});
-}
+std::string DigestOf(absl::string_view token) { return HexSha256Of(token); }
 
 }  // namespace tenure::net

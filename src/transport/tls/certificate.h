@@ -11,6 +11,7 @@
 
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "base/require.h"
 
 namespace tenure::net {
 
@@ -23,6 +24,12 @@ using Owned = std::unique_ptr<T, Deleter<T, kFree>>;
 
 // A certificate, followed by those of its issuers. Cheap to copy.
 using Chain = std::vector<std::shared_ptr<X509>>;
+
+// A further reference to a certificate that OpenSSL owns.
+inline std::shared_ptr<X509> Shared(X509* certificate) {
+  Require(X509_up_ref(certificate) == 1, "OpenSSL counts references");
+  return {certificate, X509_free};
+}
 
 // A process's own certificate with its key. Empty if the process has a bearer token instead.
 struct KeyPair {

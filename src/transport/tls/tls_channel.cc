@@ -27,23 +27,19 @@ absl::Status TakeSslError() {
 
 TlsChannel::Context NewContext(const SSL_METHOD* method) {
   TlsChannel::Context context(SSL_CTX_new(method));
-  if (context == nullptr) return nullptr;
-  SSL_CTX_set_min_proto_version(context.get(), TLS1_3_VERSION);
-  SSL_CTX_set_max_proto_version(context.get(), TLS1_3_VERSION);
-  // A client's hello has a key share for the first group. P-256 saves a round trip with gRPC's
-  // servers (net/first_bytes.h).
-  SSL_CTX_set1_groups_list(context.get(), "P-256:X25519:P-384");
+  // The groups for the key exchange stay those of the host's openssl.cnf.
+  if (context == nullptr || SSL_CTX_set_min_proto_version(context.get(), TLS1_3_VERSION) != 1 ||
+      SSL_CTX_set_max_proto_version(context.get(), TLS1_3_VERSION) != 1 ||
+      SSL_CTX_set_num_tickets(context.get(), 0) != 1) {
+    return nullptr;
+  }
   // No resumption: each connection presents its certificate.
   SSL_CTX_set_session_cache_mode(context.get(), SSL_SESS_CACHE_OFF);
-  SSL_CTX_set_num_tickets(context.get(), 0);
   SSL_CTX_set_verify(context.get(), SSL_VERIFY_PEER, nullptr);
   return context;
 }
 
-void AppendShared(X509* certificate, Chain* chain) {
-  X509_up_ref(certificate);
-  chain->emplace_back(certificate, X509_free);
-}
+void AppendShared(X509* certificate, Chain* chain) { chain->push_back(Shared(certificate)); }
 
 void AppendShared(STACK_OF(X509) * certificates, Chain* chain) {
   for (int i = 0; i < sk_X509_num(certificates); ++i)
@@ -98,8 +94,10 @@ absl::StatusOr<std::unique_ptr<TlsChannel>> TlsChannel::ForClient(std::shared_pt
   if (absl::Status begun = channel->Begin(context.get(), dial->tls()); !begun.ok()) return begun;
   channel->dial_ = std::move(dial);
   SSL* const ssl = channel->ssl_.get();
-  SSL_set_alpn_protos(ssl, kProtocols, sizeof(kProtocols));
-  if (!IsIpAddress(host)) SSL_set_tlsext_host_name(ssl, TlsNameOf(host).c_str());
+  // Unlike most of OpenSSL's functions, this one returns 0 on success.
+  if (SSL_set_alpn_protos(ssl, kProtocols, sizeof(kProtocols)) != 0) return TakeSslError();
+  if (!IsIpAddress(host) && SSL_set_tlsext_host_name(ssl, TlsNameOf(host).c_str()) != 1)
+    return TakeSslError();
   SSL_set_connect_state(ssl);
   return channel;
 }

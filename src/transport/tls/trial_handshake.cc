@@ -14,10 +14,11 @@ namespace {
 bool ShakesHands(X509* certificate, EVP_PKEY* key) {
   const std::unique_ptr<SSL_CTX, decltype(&SSL_CTX_free)> context(SSL_CTX_new(TLS_method()),
                                                                   SSL_CTX_free);
-  if (context == nullptr) return false;
   // The transports also set the version and the verification themselves.
-  SSL_CTX_set_min_proto_version(context.get(), TLS1_3_VERSION);
-  SSL_CTX_set_max_proto_version(context.get(), TLS1_3_VERSION);
+  if (context == nullptr || SSL_CTX_set_min_proto_version(context.get(), TLS1_3_VERSION) != 1 ||
+      SSL_CTX_set_max_proto_version(context.get(), TLS1_3_VERSION) != 1) {
+    return false;
+  }
   SSL_CTX_set_verify(context.get(), SSL_VERIFY_NONE, nullptr);
   using Ssl = std::unique_ptr<SSL, decltype(&SSL_free)>;
   const Ssl client(SSL_new(context.get()), SSL_free);

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "base/host_port.h"
+#include "base/require.h"
 #include "transport/net/resolver.h"
 
 namespace tenure::net {
@@ -23,12 +24,18 @@ void FreeStack(STACK_OF(X509) * stack) { sk_X509_free(stack); }
 absl::StatusOr<Chain> BuildChain(X509_STORE* authorities, const Chain& intermediates,
                                  const Chain& presented, bool server) {
   const Owned<STACK_OF(X509), FreeStack> behind(sk_X509_new_null());
-  for (const Chain* const chain : {&intermediates, &presented}) {
-    for (const auto& certificate : *chain) sk_X509_push(behind.get(), certificate.get());
-  }
   const Owned<X509_STORE_CTX, X509_STORE_CTX_free> check(X509_STORE_CTX_new());
-  X509_STORE_CTX_init(check.get(), authorities, presented.front().get(), behind.get());
-  X509_STORE_CTX_set_default(check.get(), server ? "ssl_server" : "ssl_client");
+  bool is_prepared = behind != nullptr && check != nullptr;
+  for (const Chain* const chain : {&intermediates, &presented}) {
+    for (const auto& certificate : *chain)
+      is_prepared = is_prepared && sk_X509_push(behind.get(), certificate.get()) > 0;
+  }
+  if (!is_prepared ||
+      X509_STORE_CTX_init(check.get(), authorities, presented.front().get(), behind.get()) != 1 ||
+      X509_STORE_CTX_set_default(check.get(), server ? "ssl_server" : "ssl_client") != 1) {
+    ERR_clear_error();
+    return absl::PermissionDeniedError("OpenSSL has no memory to verify a certificate");
+  }
   // Trusts an intermediate in the store without its root (X509_VERIFY_PARAM_set_flags(3)).
   X509_STORE_CTX_set_flags(check.get(), X509_V_FLAG_PARTIAL_CHAIN);
   X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(check.get()), kSecurityLevel);
@@ -40,10 +47,7 @@ absl::StatusOr<Chain> BuildChain(X509_STORE* authorities, const Chain& intermedi
   }
   Chain verified;
   STACK_OF(X509)* const built = X509_STORE_CTX_get0_chain(check.get());
-  for (int i = 0; i < sk_X509_num(built); ++i) {
-    X509_up_ref(sk_X509_value(built, i));
-    verified.emplace_back(sk_X509_value(built, i), X509_free);
-  }
+  for (int i = 0; i < sk_X509_num(built); ++i) verified.push_back(Shared(sk_X509_value(built, i)));
   return verified;
 }
 
@@ -83,7 +87,7 @@ Trust::Authorities Trust::SplitAnchors(const Chain& all) {
       return X509_check_issued(issuer.get(), each.get()) == X509_V_OK;
     };
     if (issued_it(each) || std::ranges::none_of(all, issued_it)) {
-      X509_STORE_add_cert(sorted.anchors.get(), each.get());
+      Require(X509_STORE_add_cert(sorted.anchors.get(), each.get()) == 1, "OpenSSL gets memory");
     } else {
       sorted.intermediates.push_back(each);
     }
