@@ -23,11 +23,11 @@ bool ScheduleOneRound(tenure::Revision /*term*/) {
   return round == 3;
 }
 
-// This runs again if the process dies before the outcome is stored. So real code passes `order` to
-// the payment provider as an idempotency key (docs/use/idempotency.md).
-absl::StatusOr<std::string> Charge(absl::string_view order) {
-  std::printf("charged %s\n", std::string(order).c_str());
-  return "receipt for " + std::string(order);
+// This runs again if the process dies before the outcome is stored. So real code passes `key` to
+// the payment provider as its idempotency key (docs/use/idempotency.md).
+absl::StatusOr<std::string> Charge(const std::string& order, const std::string& key) {
+  std::printf("charged %s with the key %s\n", order.c_str(), key.c_str());
+  return "receipt for " + order;
 }
 
 absl::Status Work(const std::string& order) {
@@ -50,7 +50,7 @@ absl::Status Work(const std::string& order) {
   // An operation with one outcome: every retry gets the same answer.
   absl::StatusOr<std::string> receipt = coordinator.idempotency("orders").Execute(
       order, tenure::Fingerprint("10 EUR"),
-      [&](tenure::Attempt& attempt) { return Charge(attempt.key()); });
+      [&](tenure::Attempt& attempt) { return Charge(attempt.key(), attempt.unique_key()); });
   if (!receipt.ok()) return receipt.status();
   std::printf("%s\n", receipt->c_str());
   return replica->Shutdown();  // releases the lock and the leadership

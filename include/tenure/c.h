@@ -466,14 +466,17 @@ typedef struct tenure_attempt tenure_attempt;
 // - `*response`: the operation is done, and this is its stored response.
 // - `*attempt`: carry the operation out, and call tenure_finish.
 //
-// The operation runs again if its process dies before tenure_finish. So record the key with your
-// write (docs/use/idempotency.md). A stored failure comes as this call's error. Other errors:
+// The operation runs again if its process dies before tenure_finish. So record its unique key with
+// your write (docs/use/idempotency.md). A stored failure comes as this call's error. Other errors:
 //   TENURE_ALREADY_EXISTS  The key was begun with another fingerprint
 //   TENURE_ABORTED         The wait is over, and another caller still runs the operation
 tenure_code tenure_begin(tenure_coordinator* coordinator, tenure_slice scope, tenure_slice key,
                          tenure_slice fingerprint, const tenure_begin_options* options,
                          tenure_attempt** attempt, tenure_bytes** response, tenure_error** error);
 const tenure_guard* tenure_attempt_guard(const tenure_attempt* attempt);
+// The key to store with your write, or to pass on to another service: 32 hexadecimal digits, which
+// depend on the scope and the key.
+tenure_slice tenure_attempt_unique_key(const tenure_attempt* attempt);
 // 1 for the first attempt at this key, 2 for the second, and so on.
 uint64_t tenure_attempt_number(const tenure_attempt* attempt);
 // The last checkpoint of an earlier attempt. Empty if there is none.

@@ -362,6 +362,8 @@ class Attempt : public Guard {
  public:
   explicit Attempt(tenure_attempt* owned) : Guard(tenure_attempt_guard(owned)), owned_(owned) {}
 
+  // The key to store with your write, or to pass on to another service.
+  std::string unique_key() const { return internal::Text(tenure_attempt_unique_key(owned_.get())); }
   std::uint64_t number() const { return tenure_attempt_number(owned_.get()); }
   std::string recovery_point() const {
     return internal::Text(tenure_attempt_recovery_point(owned_.get()));

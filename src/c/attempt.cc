@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "base/sha256.h"
 #include "c/arguments.h"
 #include "c/boundary.h"
 #include "c/call.h"
@@ -32,6 +33,7 @@ struct tenure_attempt {
   tenure::IdempotencyStore::ResultCallback finish;
   tenure::Attempt& attempt;
   const tenure_guard guard{attempt};
+  const std::string unique_key = attempt.unique_key();
   const std::uint64_t number = attempt.number();
   const std::string recovery_point = attempt.recovery_point();
   std::atomic<bool> finished = false;
@@ -152,6 +154,9 @@ tenure_attempt* tenure_call_take_attempt(tenure_call* call) {
 const tenure_guard* tenure_attempt_guard(const tenure_attempt* attempt) {
   return attempt == nullptr ? nullptr : &attempt->guard;
 }
+tenure_slice tenure_attempt_unique_key(const tenure_attempt* attempt) {
+  return attempt == nullptr ? c::kEmptySlice : c::SliceOf(attempt->unique_key);
+}
 uint64_t tenure_attempt_number(const tenure_attempt* attempt) {
   return attempt == nullptr ? 0 : attempt->number;
 }
@@ -220,7 +225,8 @@ tenure_code tenure_fingerprint(tenure_slice request, tenure_bytes** fingerprint,
     c::Arguments arguments;
     const absl::string_view text = arguments.Text(request, "request");
     arguments.Output(fingerprint, "fingerprint");
-    if (arguments.ok()) *fingerprint = new tenure_bytes{tenure::Fingerprint(text)};
-    return arguments.status();
+    absl::Status status = arguments.ok() ? tenure::CheckSha256() : arguments.status();
+    if (status.ok()) *fingerprint = new tenure_bytes{tenure::Fingerprint(text)};
+    return status;
   });
 }

@@ -12,7 +12,7 @@ add_library(tenure_cli STATIC
   supervisor/runner.cc supervisor/supervisor.cc supervisor/watchdog.cc supervisor/watchdog_process.cc
   supervisor/watchdog_spawner.cc)
 target_link_libraries(tenure_cli
-  PRIVATE tenure_build_flags tenure_groups nlohmann_json::nlohmann_json OpenSSL::Crypto
+  PRIVATE tenure_build_flags tenure_groups nlohmann_json::nlohmann_json
   PUBLIC tenure_base tenure_config tenure_loop tenure_machine)
 tenure_program_code(tenure_cli)
 add_subdirectory(serve)
@@ -43,11 +43,11 @@ endif()
 tenure_program(tenure
   SOURCES serve/show_config.cc serve/monitoring.cc
     commands/backup.cc output/progress_meter.cc commands/bench.cc bench/load.cc
-    commands/break.cc commands/connection.cc commands/elect.cc commands/inspect.cc commands/leased_run.cc
+    commands/break.cc commands/connection.cc commands/elect.cc commands/inspect.cc commands/key_store.cc commands/leased_run.cc
     commands/lock.cc main.cc commands/member.cc commands/once.cc commands/quota.cc serve/serve.cc commands/status.cc
     commands/history.cc commands/history_cursor.cc commands/watch.cc commands/limit.cc commands/form_order.cc commands/init.cc commands/inspect_groups.cc
     commands/value.cc commands/wait_notice.cc commands/work.cc supervisor/partition_runner.cc
-  DEPS tenure_cli_flags tenure::all absl::synchronization nlohmann_json::nlohmann_json OpenSSL::Crypto
+  DEPS tenure_cli_flags tenure::all absl::synchronization nlohmann_json::nlohmann_json
   INSTALL)
 tenure_program_code(tenure_program)
 tenure_carry_libstdcxx(tenure_program)

@@ -264,7 +264,7 @@ TENURE_COMMAND(GetStatus, 67, kObserve);
 TENURE_COMMAND(GetElection, 68, kObserve, r.name, r.after);
 TENURE_COMMAND(ListElections, 69, kObserve, r.after, r.limit, r.prefix);
 TENURE_COMMAND(GetOperation, 70, kObserve, r.scope, r.key);
-TENURE_COMMAND(ListOperations, 71, kObserve, r.scope, r.after, r.limit);
+TENURE_COMMAND(ListOperations, 71, kObserve, r.scope, r.after, r.limit, r.of_callers);
 TENURE_COMMAND(ListQuotas, 72, kObserve);
 TENURE_COMMAND(ListAttempts, 73, kObserve, r.after_scope, r.after_key, r.limit);
 TENURE_COMMAND(ReadHistory, 74, kObserve, r.query.name, r.query.by_prefix, r.query.contains,

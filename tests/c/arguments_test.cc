@@ -149,8 +149,8 @@ TEST_F(CArguments, FunctionsWithoutACodeTakeNull) {
         ...);
   };
   expect_nothing(tenure_attempt_free, tenure_attempt_guard, tenure_attempt_number,
-                 tenure_attempt_recovery_point, tenure_bytes_free, tenure_bytes_get,
-                 tenure_call_done, tenure_call_free, tenure_call_take_attempt,
+                 tenure_attempt_recovery_point, tenure_attempt_unique_key, tenure_bytes_free,
+                 tenure_bytes_get, tenure_call_done, tenure_call_free, tenure_call_take_attempt,
                  tenure_call_take_guard, tenure_call_take_leader, tenure_call_take_response,
                  tenure_coordinator_free, tenure_elector_free, tenure_elector_term,
                  tenure_error_code, tenure_error_free, tenure_error_message,

@@ -66,6 +66,31 @@ TEST_P(Conformance, SameKeyInDifferentScopesIsIndependent) {
   EXPECT_FALSE(listed->more);
 }
 
+// Users store these digests, so they must never change.
+TEST_P(Conformance, UniqueKeyIsAFixedDigestOfScopeCallerAndKey) {
+  const auto unique_key = [](Attempt& attempt) -> Text { return attempt.unique_key(); };
+  const IdempotencyStore store = one().idempotency("s");
+  EXPECT_EQ(*store.Execute("k", "", unique_key), "85e238288c85c3282f1ecb482daf3d8f");
+  EXPECT_EQ(*store.ForCaller("alice").Execute("k", "", unique_key),
+            "039dedb642f56ddb5ec8cee1f304ff9f");
+  EXPECT_EQ(Attempt().unique_key(), "");
+}
+
+TEST_P(Conformance, ListOfCallersHasOnlyTheScopesBelowItsOwn) {
+  const auto run = [](Attempt& /*attempt*/) -> Text { return ""; };
+  for (const char* const scope : {"s", "s.", "s/alice", "s/bob", "s0"})
+    ASSERT_OK(one().idempotency(scope).Execute("k", "", run));
+  Awaited<absl::StatusOr<Reply>> answer;
+  two().backend()->Call({.operation = ListOperations{.scope = "s", .of_callers = true}},
+                        {.timeout = kPatience}, answer.Callback());
+  const absl::StatusOr<Reply> reply = answer.Get();
+  ASSERT_OK(reply);
+  std::vector<std::string> scopes;
+  for (const OperationDescription& key : std::get<OperationList>(reply->result).operations)
+    scopes.push_back(key.scope);
+  EXPECT_EQ(scopes, (std::vector<std::string>{"s/alice", "s/bob"}));
+}
+
 // One caller runs the operation. The others wait and get its result.
 TEST_P(Conformance, ConcurrentCallersRunTheOperationOnce) {
   constexpr int kCallers = 10;

@@ -94,8 +94,9 @@ class ExamplesTest : public ProcessTest {
 TEST_F(ExamplesTest, TwentyLinesExampleRunsInMemoryAndOnClusterWhereRerunDoesNotChargeAgain) {
   const std::string rounds =
       "scheduled round 1 of 3\nscheduled round 2 of 3\nscheduled round 3 of 3\n";
-  const std::string all =
-      "printed a page\n" + rounds + "charged order 4711\nreceipt for order 4711\n";
+  const std::string all = "printed a page\n" + rounds +
+                          "charged order 4711 with the key e15919265d59e3ff6aa647cca2161578\n"
+                          "receipt for order 4711\n";
   const auto run = [](const std::string& where) {
     return Process({Program("twenty_lines")}, {.environment = {"TENURE_CLUSTER=" + where}}).Wait();
   };

@@ -61,7 +61,7 @@ TEST(ManualFragment, ReadmeLocksLeadsChargesAndStartsItsJob) {
 #include "blocks/readme_elect_leader.inc"
     EXPECT_TRUE(process::Eventually([&] { return led.load(); }));
 #include "blocks/readme_charge_once.inc"
-    EXPECT_EQ(receipt.value_or("none"), "receipt for order-7");
+    EXPECT_EQ(receipt.value_or("none"), "receipt for b3bb6c2081bfc6f17b11322ed66b41b3");
 #include "blocks/readme_hourly_job.inc"
     return report.status();
   };
@@ -232,8 +232,9 @@ TEST(ManualFragment, PaymentEndpointChargesOnceAndStopsWithItsMember) {
     payments::ChargeReply reply;
     return stub->Charge(&context, {}, &reply).ok() ? reply.receipt() : "refused";
   };
-  EXPECT_EQ(pay(), "for order-1");
-  EXPECT_EQ(pay(), "for order-1");
+  const std::string receipt = pay();
+  EXPECT_THAT(receipt, ::testing::MatchesRegex("for [0-9a-f]{32}"));
+  EXPECT_EQ(pay(), receipt);
   EXPECT_EQ(cards_charged, 1);
   const Mutex mutex = member->coordinator().mutex("a");
 #include "blocks/stop_server_then_member.inc"

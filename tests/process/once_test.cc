@@ -11,6 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
+#include "tenure/idempotency.h"
 #include "tests/process/cluster.h"
 #include "tests/support/matchers.h"
 #include "tests/support/patience.h"
@@ -63,6 +64,54 @@ TEST_F(OnceTest, RunsForDifferentKeysWithOneLockDoNotOverlap) {
   EXPECT_EQ(first.Wait().status, 0);
   EXPECT_EQ(second.Wait().out, "second\n");
   EXPECT_EQ(Run(cluster, "echo second", {"--lock=job"}).out, "second\n");
+}
+
+TEST_F(OnceTest, CommandGetsTheUniqueKey) {
+  const Cluster cluster({.members = 1});
+  EXPECT_EQ(Run(cluster, "echo $TENURE_UNIQUE_KEY", {"--scope=s"}).out,
+            "85e238288c85c3282f1ecb482daf3d8f\n");
+}
+
+TEST_F(OnceTest, CutOutputOfASuccessIsReplayedToNoFileOrPipe) {
+  const Cluster cluster({.members = 1});
+  const auto export_rows = [&](const std::string& status, const std::string& output) {
+    const std::string line = absl::StrCat("set -o pipefail; ", kProgram, " once ", status,
+                                          " --endpoints=", cluster.endpoints(),
+                                          " -- sh -c 'seq 30000; exit ", status, "' ", output);
+    return Process({"/bin/bash", "-c", line}).Wait();
+  };
+  EXPECT_THAT(export_rows("0", "").out, SizeIs(168894));
+  for (const char* const output : {"", "| cat"}) {
+    const Result replay = export_rows("0", output);
+    EXPECT_EQ(replay.status, 74);
+    EXPECT_EQ(replay.out, "");
+    EXPECT_THAT(replay.err, AllOf(HasSubstr("COMMAND is done"), HasSubstr(">/dev/null")));
+  }
+  EXPECT_EQ(export_rows("0", ">/dev/null").status, 0);
+  // A failure's own status already says that its output is no result.
+  export_rows("3", "");
+  const Result failure = export_rows("3", "| cat");
+  EXPECT_EQ(failure.status, 3);
+  EXPECT_THAT(failure.out, SizeIs(65408));
+}
+
+TEST_F(OnceTest, KeysOfACallerAreFoundByItsNameAndAMissPointsThere) {
+  const Cluster cluster({.members = 1});
+  const auto tenure = [&](const char* subcommand, std::vector<std::string> flags) {
+    flags.insert(flags.begin(), {subcommand, "key", "k", "--scope=pay"});
+    return RunTenure(std::move(flags), cluster.endpoints());
+  };
+  ASSERT_EQ(Run(cluster, "true", {"--scope=pay/berlin"}).status, 0);
+  EXPECT_EQ(tenure("inspect", {}).err, "");
+  ASSERT_EQ(Run(cluster, "echo receipt", {"--scope=pay/" + Fingerprint("alice")}).status, 0);
+  for (const char* const subcommand : {"inspect", "forget", "break"})
+    EXPECT_THAT(tenure(subcommand, {}).err, HasSubstr("this scope has callers"));
+  EXPECT_THAT(RunTenure({"inspect", "keys", "--scope=pay"}, cluster.endpoints()).err,
+              HasSubstr("this scope has callers"));
+  EXPECT_THAT(tenure("inspect", {"--caller=bob"}).err, HasSubstr("check --caller"));
+  EXPECT_THAT(tenure("inspect", {"--caller=alice"}).out, HasSubstr("receipt"));
+  EXPECT_EQ(tenure("forget", {"--caller=alice"}).err, "");
+  EXPECT_THAT(tenure("inspect", {"--caller=alice"}).out, HasSubstr("absent"));
 }
 
 TEST_F(OnceTest, AnotherCommandIsRefusedOnlyIfBothCallsLackAFingerprint) {

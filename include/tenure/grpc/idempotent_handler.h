@@ -6,7 +6,8 @@
 //                         TransferReply* reply) override {
 //     return tenure::grpc::RunIdempotent(
 //         context, store_, *request, reply,
-//         [&](tenure::Attempt& attempt) { return DoTransfer(*request, attempt.key(), reply); },
+//         [&](tenure::Attempt& attempt) { return DoTransfer(*request, attempt.unique_key(), reply);
+//         },
 //         {.caller = CustomerOf(*context)});
 //   }
 //
@@ -249,7 +250,7 @@ class IdempotentReactor final : public ::grpc::ServerUnaryReactor {
 //     return tenure::grpc::RunIdempotent(
 //         context, store_, *request, reply,
 //         [=, this](tenure::Attempt& attempt, tenure::grpc::FinishCall finish) {
-//           StartTransfer(*request, attempt.key(), reply, std::move(finish));
+//           StartTransfer(*request, attempt.unique_key(), reply, std::move(finish));
 //         },
 //         {.caller = CustomerOf(*context)});
 //   }

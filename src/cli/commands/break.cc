@@ -13,6 +13,7 @@
 #include "base/escape.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/connection.h"
+#include "cli/commands/key_store.h"
 #include "cli/flags/exit_status.h"
 #include "cli/io/print.h"
 #include "cli/output/json.h"
@@ -99,7 +100,9 @@ class Breaker {
         return election.ok() ? Check(election->leader, "leads") : election.status();
       }
       case BreakFlags::What::kKey: {
-        const auto key = coordinator_.idempotency(flags_.scope).Get(flags_.name, flags_.timeout);
+        const auto key = StoreOf(coordinator_, flags_.keys).Get(flags_.name, flags_.timeout);
+        if (key.ok() && key->state == OperationState::kAbsent)
+          PointToCallers("break", coordinator_, flags_.keys, flags_.timeout);
         return key.ok() ? Check(key->holder, "attempts") : key.status();
       }
     }
@@ -113,8 +116,8 @@ class Breaker {
       case BreakFlags::What::kElection:
         return coordinator_.BreakLeadership(flags_.name, token, flags_.reason, flags_.timeout);
       case BreakFlags::What::kKey:
-        return coordinator_.BreakAttempt(flags_.scope, flags_.name, token, flags_.reason,
-                                         flags_.timeout);
+        return coordinator_.BreakAttempt(StoreOf(coordinator_, flags_.keys).scope(), flags_.name,
+                                         token, flags_.reason, flags_.timeout);
     }
     return absl::InternalError("no such thing to break");
   }
@@ -162,11 +165,13 @@ class Breaker {
 
 // Forgetting an absent key succeeds, so a mistyped key or scope needs a word.
 absl::Status ForgetKey(const Coordinator& coordinator, const ForgetFlags& flags) {
-  const IdempotencyStore store = coordinator.idempotency(flags.scope);
+  const IdempotencyStore store = StoreOf(coordinator, flags.keys);
   const absl::StatusOr<OperationDescription> key = store.Get(flags.key, flags.timeout);
   if (!key.ok()) return key.status();
-  if (key->state == OperationState::kAbsent)
+  if (key->state == OperationState::kAbsent) {
     Complain("forget", "nothing is stored under that key: check its spelling and its --scope");
+    PointToCallers("forget", coordinator, flags.keys, flags.timeout);
+  }
   return store.Forget(flags.key, flags.timeout);
 }
 

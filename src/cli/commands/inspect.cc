@@ -18,6 +18,7 @@
 #include "cli/commands/connection.h"
 #include "cli/commands/history.h"
 #include "cli/commands/inspect_groups.h"
+#include "cli/commands/key_store.h"
 #include "cli/flags/exit_status.h"
 #include "cli/io/print.h"
 #include "cli/output/json.h"
@@ -288,8 +289,10 @@ class Inspection {
 
   absl::StatusOr<std::string> Key() {
     const absl::StatusOr<OperationDescription> key =
-        coordinator_.idempotency(flags_.scope).Get(flags_.name, flags_.timeout);
+        StoreOf(coordinator_, flags_.keys).Get(flags_.name, flags_.timeout);
     if (!key.ok()) return key.status();
+    if (key->state == OperationState::kAbsent)
+      PointToCallers("inspect", coordinator_, flags_.keys, flags_.timeout);
     return flags_.json ? KeyJson(*key) + "\n" : KeyText(*key);
   }
 
@@ -352,7 +355,11 @@ class Inspection {
 
   absl::StatusOr<int> Keys() {
     const auto read = [this](const OperationDescription& last) {
-      return coordinator_.idempotency(flags_.scope).List(last.key, kPageItems, flags_.timeout);
+      absl::StatusOr<OperationList> page =
+          StoreOf(coordinator_, flags_.keys).List(last.key, kPageItems, flags_.timeout);
+      if (page.ok() && page->operations.empty() && last.key.empty())
+        PointToCallers("inspect", coordinator_, flags_.keys, flags_.timeout);
+      return page;
     };
     return List(&OperationList::operations, read, KeyRows, KeysJson);
   }

@@ -1,8 +1,12 @@
 // `tenure once`: runs COMMAND under an idempotency key, and stores its exit status and output.
 // Later calls with that key replay them instead of running COMMAND.
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include <algorithm>
 #include <csignal>
 #include <cstdint>
+#include <cstdlib>
 #include <memory>
 #include <optional>
 #include <stop_token>
@@ -26,6 +30,16 @@
 
 namespace tenure::cli {
 namespace {
+
+// True if standard output is a file or a pipe, whose reader would take a part for the whole. Some
+// shells and runtimes make a pipe of sockets. systemd's journal is a socket too (systemd.exec(5)).
+bool IsOutputKept() {
+  struct stat output = {};
+  if (fstat(STDOUT_FILENO, &output) != 0) return false;
+  const absl::string_view journal = absl::NullSafeStringView(std::getenv("JOURNAL_STREAM"));
+  if (S_ISSOCK(output.st_mode)) return journal != absl::StrCat(output.st_dev, ":", output.st_ino);
+  return S_ISREG(output.st_mode) || S_ISFIFO(output.st_mode);
+}
 
 class OnceRun final : public LeasedRun {
  public:
@@ -86,6 +100,7 @@ class OnceRun final : public LeasedRun {
     Attempt& attempt = begun_.attempt;
     const RunResult result = RunUnderLease(
         {absl::StrCat("TENURE_ATTEMPT=", attempt.token()),
+         absl::StrCat("TENURE_UNIQUE_KEY=", attempt.unique_key()),
          absl::StrCat("TENURE_FENCING_TOKEN=", attempt.token())},
         [&attempt] { return attempt.status(); }, &output_);
     CommandOutcome outcome = output_.Read(result.exit_status);
@@ -185,6 +200,14 @@ class OnceRun final : public LeasedRun {
                               "place, use `tenure forget "
                               "key`. To replay that outcome, give --fingerprint=''"));
       return kExitMismatch;
+    }
+    if (outcome->exit_status == 0 && outcome->written > outcome->output.size() && IsOutputKept()) {
+      PrintError(absl::StrCat(flags_.name,
+                              " was done before: COMMAND is done, with status 0. Only ",
+                              outcome->output.size(), " of the ", outcome->written,
+                              " bytes of its output are stored, so none are replayed. If you need "
+                              "no output, add >/dev/null"));
+      return kExitNotPrinted;
     }
     PrintError(absl::StrCat(flags_.name, " was done before: replaying the stored outcome"));
     FlushStandardError();  // the note must precede the output if both go to one file

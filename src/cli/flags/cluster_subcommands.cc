@@ -69,6 +69,14 @@ class Watch final : public Subcommand {
   CLI::App* election_ = nullptr;
 };
 
+void AddKeyScope(CLI::App* app, KeyScope& keys) {
+  app->add_option("--scope", keys.scope, "The scope of the keys")->type_name("TEXT");
+  app->add_option_function<std::string>(
+         "--caller", [&keys](const std::string& caller) { keys.caller = caller; },
+         "The caller, if the service gives each one keys of its own")
+      ->type_name("TEXT");
+}
+
 class Break final : public Subcommand {
  public:
   Break(CLI::App& program, std::string* endpoints)
@@ -86,7 +94,7 @@ class Break final : public Subcommand {
     election_->add_option("NAME,--name", flags_.name, "The election's name")->required();
     key_ = broken->add_subcommand("key", "The attempt at an operation")->fallthrough();
     key_->add_option("KEY,--key,--name", flags_.name, "The operation's key")->required();
-    key_->add_option("--scope", flags_.scope, "The scope of the key")->type_name("TEXT");
+    AddKeyScope(key_, flags_.keys);
     broken
         ->add_option("--token", flags_.token,
                      "Act only on the grant or delay with this token (see `tenure inspect`)")
@@ -137,7 +145,7 @@ class Forget final : public Subcommand {
     CLI::App* const key =
         forget->add_subcommand("key", "The outcome of an operation")->fallthrough();
     key->add_option("KEY,--key,--name", flags_.key, "The operation's key")->required();
-    key->add_option("--scope", flags_.scope, "The scope of the key")->type_name("TEXT");
+    AddKeyScope(key, flags_.keys);
     AddDuration(forget, "--timeout", &flags_.timeout, "How long to wait for an answer");
     AddEndpoints(forget, endpoints);
     forget->footer("Also succeeds if nothing is stored. Exit status: 75 while COMMAND runs.");
@@ -225,9 +233,7 @@ class Inspect final : public Subcommand {
     for (CLI::App* what : {groups_, holders_}) {
       what->add_option("PREFIX,--name", flags_.prefix, "Only names that begin with this");
     }
-    for (CLI::App* what : {keys_, key_}) {
-      what->add_option("--scope", flags_.scope, "The scope of the keys")->type_name("TEXT");
-    }
+    for (CLI::App* what : {keys_, key_}) AddKeyScope(what, flags_.keys);
   }
   Invocation Finish(const std::string& endpoints, std::vector<std::string> /*command*/) override {
     if (app()->get_subcommands().empty()) {

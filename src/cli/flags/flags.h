@@ -64,11 +64,17 @@ struct OnceFlags : LeaseFlags {  // `name` is the idempotency key
   absl::Duration retention = absl::Hours(24);
 };
 
+// Where an idempotency key is.
+struct KeyScope {
+  std::string scope;
+  std::optional<std::string> caller;  // as for IdempotencyStore::ForCaller
+};
+
 struct BreakFlags {
   enum class What { kLock, kElection, kKey };
   What what = What::kLock;
   std::string name;         // the lock's or election's name, or the idempotency key
-  std::string scope;        // for kKey: the idempotency key's scope
+  KeyScope keys;            // for kKey
   std::uint64_t token = 0;  // the grant to break; 0: the only holder, whatever its token
   bool delay = false;       // for kLock: end a running lock delay instead of a grant
   std::string reason;
@@ -79,7 +85,7 @@ struct BreakFlags {
 
 struct ForgetFlags {
   std::string key;
-  std::string scope;
+  KeyScope keys;
   std::string endpoints;
   absl::Duration timeout = absl::Seconds(5);
 };
@@ -128,8 +134,8 @@ struct WatchFlags {
 struct ValueFlags {
   enum class Action { kGet, kSet, kErase, kList };
   Action action = Action::kGet;
-  std::string name;  // for kList: the prefix
-  std::string bytes;
+  std::string name;                  // for kList: the prefix
+  std::optional<std::string> bytes;  // for kSet; if it is not set, standard input has them
   std::optional<Revision> if_revision;
   std::optional<Hold> if_held;
   bool json = false;
@@ -190,7 +196,7 @@ struct InspectFlags {
   };
   What what = What::kLocks;
   std::string name;                // the lock's, election's or group's name, or the idempotency key
-  std::string scope;               // for kKeys and kKey: the scope of the idempotency keys
+  KeyScope keys;                   // for kKeys and kKey
   std::string prefix;              // for kGroups and kHolders: only names that begin with this
   std::optional<std::string> key;  // for kGroup: show only the partition of this key
   std::string endpoints;

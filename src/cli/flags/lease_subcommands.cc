@@ -197,11 +197,13 @@ class Once final : public Subcommand {
     AddLease(once, &flags_);
     AddEndpoints(once, endpoints);
     once->footer(absl::StrCat(
-        "Later callers with this KEY get COMMAND's exit status and the first 65,408 bytes of its\n"
+        "Later callers with this KEY get COMMAND's exit status and up to 65,408 bytes of its\n"
         "standard output. If a signal ends COMMAND, or it cannot be run, the next caller runs it.\n"
-        "COMMAND finds its fencing token in TENURE_FENCING_TOKEN.\n",
-        ExitStatuses("done",
-                     "73 another COMMAND or fingerprint,\n74 the output cannot be written, ")));
+        "COMMAND finds its fencing token in TENURE_FENCING_TOKEN, and a key to pass on to other\n"
+        "services in TENURE_UNIQUE_KEY.\n",
+        ExitStatuses(
+            "done",
+            "73 another COMMAND or fingerprint,\n74 the output cannot be written whole, ")));
   }
   bool RunsCommand() const override { return true; }
   Invocation Finish(const std::string& endpoints, std::vector<std::string> command) override {

@@ -308,10 +308,10 @@ void Reads::Read(const GetOperation& get, Reply& reply) const {
 
 void Reads::Read(const ListOperations& list, Reply& reply) const {
   OperationList& page = reply.result.emplace<OperationList>();
-  const std::string after = KeyName(list.scope, list.after);
+  const std::string prefix = list.of_callers ? list.scope + "/" : KeyName(list.scope, "");
+  const std::string after = list.of_callers ? prefix : KeyName(list.scope, list.after);
   FillPage([&](VisitLock visit) { table_->ForEachAfter({ObjectKind::kOperation, after}, visit); },
-           absl::string_view(after).substr(0, after.find('\0') + 1), list.limit, page.operations,
-           page.more, &OperationDescription::holder,
+           prefix, list.limit, page.operations, page.more, &OperationDescription::holder,
            [this](const Lock& key) { return Expired(*key.key()); },
            [this](const Lock& key) { return DescribeKey(key, false); });
 }

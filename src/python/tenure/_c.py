@@ -99,6 +99,7 @@ except (OSError, AttributeError) as missing:
 _TYPES = {"p": c_void_p, "s": Slice, "m": c_int64, "c": c_int, "b": c_bool, "u": c_uint32, "U": c_uint64, "-": None}
 SIGNATURES = {
     "attempt_free": "-p", "attempt_guard": "pp", "attempt_number": "Up", "attempt_recovery_point": "sp",
+    "attempt_unique_key": "sp",
     "begin_start": "cpsssppp", "bytes_free": "-p", "bytes_get": "sp",
     "call_check": "cpp", "call_done": "pp", "call_free": "-p", "call_take_attempt": "pp", "call_take_guard": "pp",
     "call_take_leader": "pp", "call_take_response": "pp",

@@ -21,7 +21,9 @@ class _Argument(map):  # type: ignore[type-arg]
 class Attempt(Guard):
     """The right to carry out an operation.
 
-    key: The operation's key. Record it with your write, because the operation runs again if its process dies.
+    key: As the caller has chosen it. Other scopes can have the same key.
+    unique_key: A digest of the scope and the key. Record it with your write, or pass it on to another service, because
+        the operation runs again if its process dies.
     number: 1 for the first attempt at this key, 2 for the second, and so on.
     recovery_point: The last checkpoint of an earlier attempt, or "".
     """
@@ -31,6 +33,7 @@ class Attempt(Guard):
         super().__init__(_Argument(ctypes.c_void_p, guards))
         self._handle = attempt
         self.key = key
+        self.unique_key: str = lib.tenure_attempt_unique_key(attempt).text()
         self.number: int = lib.tenure_attempt_number(attempt)
         self.recovery_point: str = lib.tenure_attempt_recovery_point(attempt).text()
 

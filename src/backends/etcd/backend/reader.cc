@@ -64,8 +64,11 @@ Task<absl::Status> Reader::Dispatch(const Operation& operation) {
     return ListNames({ObjectKind::kLock, list->prefix}, list->after, list->limit);
   if (const auto* list = std::get_if<ListElections>(&operation))
     return ListNames({ObjectKind::kElection, list->prefix}, list->after, list->limit);
-  if (const auto* list = std::get_if<ListOperations>(&operation))
-    return ListNames({ObjectKind::kOperation, "", list->scope}, list->after, list->limit);
+  if (const auto* list = std::get_if<ListOperations>(&operation)) {
+    if (!list->of_callers)
+      return ListNames({ObjectKind::kOperation, "", list->scope}, list->after, list->limit);
+    return List(ObjectKind::kOperation, context_.keys.ScopesFrom(list->scope + "/"), list->limit);
+  }
   if (const auto* list = std::get_if<ListHolders>(&operation)) return List(list->query);
   if (const auto* read = std::get_if<ReadValues>(&operation)) return List(*read);
   if (const auto* list = std::get_if<ListSessions>(&operation)) return List(*list);
@@ -147,17 +150,21 @@ Task<absl::Status> Reader::Scan(KeyRange keys, bool keys_only, Visit visit) {
   co_return absl::OkStatus();
 }
 
-Task<absl::Status> Reader::ListNames(Name start, std::string after, std::uint32_t limit) {
+Task<absl::Status> Reader::ListNames(const Name& start, std::string after, std::uint32_t limit) {
   KeyRange keys = context_.keys.NamesFrom(start);
   keys.key =
       std::max(keys.key, context_.keys.Of({start.kind, std::move(after), start.scope}).all().end);
+  return List(start.kind, std::move(keys), limit);
+}
+
+Task<absl::Status> Reader::List(ObjectKind kind, KeyRange keys, std::uint32_t limit) {
   Visit visit;
-  if (start.kind == ObjectKind::kLock) {
+  if (kind == ObjectKind::kLock) {
     visit = [this, limit, &page = reply_.result.emplace<LockList>()](const Queue& queue) {
       return !InUse(queue) ||
              AddTo(page.locks, page.more, limit, DescribeLock(queue, scales_, /*whole=*/false));
     };
-  } else if (start.kind == ObjectKind::kElection) {
+  } else if (kind == ObjectKind::kElection) {
     visit = [this, limit, &page = reply_.result.emplace<ElectionList>()](const Queue& queue) {
       return !InUse(queue) || AddTo(page.elections, page.more, limit,
                                     DescribeElection(queue, scales_, /*whole=*/false));

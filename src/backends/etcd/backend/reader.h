@@ -34,7 +34,8 @@ class Reader {
 
   Task<absl::Status> Dispatch(const Operation& operation);
   Task<absl::Status> Get(Name name, Revision after);
-  Task<absl::Status> ListNames(Name start, std::string after, std::uint32_t limit);
+  Task<absl::Status> ListNames(const Name& start, std::string after, std::uint32_t limit);
+  Task<absl::Status> List(ObjectKind kind, KeyRange keys, std::uint32_t limit);
   Task<absl::Status> List(const ReadValues& read);
   Task<absl::Status> List(const HolderQuery& query);
   Task<absl::Status> List(const ListSessions& list);

@@ -1,7 +1,5 @@
 #include "backends/etcd/schema/key_space.h"
 
-#include <openssl/sha.h>
-
 #include <algorithm>
 #include <array>
 
@@ -13,7 +11,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/strip.h"
 #include "backends/etcd/schema/txn.h"
-#include "base/keep_openssl.h"
+#include "base/sha256.h"
 
 namespace tenure::etcd {
 namespace {
@@ -77,11 +75,7 @@ std::size_t IndexOf(ObjectKind kind) { return static_cast<std::size_t>(kind); }
 
 std::string InstanceOf(const InstanceKey& key) {
   constexpr std::size_t kBytesKept = 12;
-  const std::string text = absl::StrCat(key.high, ".", key.low);
-  std::array<unsigned char, SHA256_DIGEST_LENGTH> digest = {};
-  KeepOpenSsl();
-  SHA256(reinterpret_cast<const unsigned char*>(text.data()), text.size(), digest.data());
-  return absl::BytesToHexString({reinterpret_cast<const char*>(digest.data()), kBytesKept});
+  return HexSha256Of(absl::StrCat(key.high, ".", key.low)).substr(0, 2 * kBytesKept);
 }
 
 std::optional<ClaimId> ClaimIdOf(absl::string_view key) {
@@ -179,6 +173,12 @@ NameKeys KeySpace::Of(const Name& name) const {
 }
 
 KeyRange KeySpace::NamesFrom(const Name& start) const { return Under(PathWithoutEnd(start)); }
+
+KeyRange KeySpace::ScopesFrom(const std::string& start) const {
+  std::string path = absl::StrCat(own_, kKindFolders.at(IndexOf(ObjectKind::kOperation)));
+  AppendEscaped(start, path);
+  return Under(path);
+}
 
 std::optional<Name> KeySpace::NameOf(absl::string_view key) const {
   if (!absl::ConsumePrefix(&key, own_)) return std::nullopt;

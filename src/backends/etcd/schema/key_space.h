@@ -94,6 +94,8 @@ class KeySpace {
   NameKeys Of(const Name& name) const;
   // The keys of all names of `start`'s kind and scope that begin with `start.name`.
   KeyRange NamesFrom(const Name& start) const;
+  // The keys of all operations whose scopes begin with `start`.
+  KeyRange ScopesFrom(const std::string& start) const;
   // The name to which a key under NameKeys::path() belongs.
   std::optional<Name> NameOf(absl::string_view key) const;
   // The inverse of NameKeys::Ticket.
