@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/escape.h"
 #include "base/text.h"
 #include "c/arguments.h"
 #include "c/boundary.h"
@@ -29,13 +30,14 @@ tenure_replica_options ReplicaDefaults() { return {.read_environment = true}; }
 
 // `given` has the fields `log` and `context`.
 std::function<void(const LogRecord&)> SinkOf(const auto& given, const Relay& relay) {
-  return [post = relay.poster(), log = given.log,
-          context = given.context](const LogRecord& record) {
-    post([log, context, level = static_cast<int>(record.level),
-          line = absl::StrCat(record.member, record.member.empty() ? "" : ": ", record.message)] {
-      RunUsers(nullptr, [&] { log(context, level, SliceOf(line)); });
-    });
-  };
+  return
+      [post = relay.poster(), log = given.log, context = given.context](const LogRecord& record) {
+        post([log, context, level = static_cast<int>(record.level),
+              line = WithControlsEscaped(
+                  absl::StrCat(record.member, record.member.empty() ? "" : ": ", record.message))] {
+          RunUsers(nullptr, [&] { log(context, level, SliceOf(line)); });
+        });
+      };
 }
 
 CoordinatorOptions OptionsFrom(Arguments& arguments, const tenure_open_options* options,

@@ -1,8 +1,11 @@
 """What needs a process of its own, or a real cluster: Ctrl-C, the interpreter's lock, fork, and exit."""
 import json
+import os
 import signal
 import socket
 import subprocess
+import sys
+import tempfile
 import unittest
 
 import processes
@@ -153,6 +156,35 @@ class Process(OnCluster):
                 statuses.put(child.exitcode)
             with c.elector('parent', lead):
                 print(statuses.get())''')), '0\n')
+
+    def test_log_shows_the_control_characters_of_a_name_escaped(self):
+        waiter = self.start(r'''
+            def lead(term):
+                raise tenure.Unavailable('no database')
+            c.elector('tenant\x1b[2J\nFORGED', lead).wait()''')
+        self.assertIn(r'tenant\u001b[2J\u000aFORGED', waiter.stdout.readline())
+
+    def test_each_call_says_what_to_do_if_openssl_has_no_sha256(self):
+        with tempfile.NamedTemporaryFile('w') as settings:
+            settings.write('openssl_conf = a\n[a]\nalg_section = b\n[b]\ndefault_properties = fips=yes\n')
+            settings.flush()
+            for call in ('open("memory:")', 'open("tenure://127.0.0.1:1")', 'partition_of("k", 2)',
+                         'start_replica()'):
+                ended = subprocess.run([sys.executable, '-Bc', f'import tenure; tenure.{call}'], capture_output=True,
+                                       text=True, env={**os.environ, 'OPENSSL_CONF': settings.name,
+                                                       'TENURE_CLUSTER': 'memory:'})
+                self.assertRegex(ended.stderr, 'FailedPrecondition: OpenSSL offers no SHA-256.*OPENSSL_CONF')
+
+    def test_readiness_is_true_only_if_it_passes_the_probe(self):
+        self.assertTrue(self.c.readiness(PATIENCE))
+        with socket.socket() as closed:
+            closed.bind(('127.0.0.1', 0))
+            with tenure.open(f'tenure://127.0.0.1:{closed.getsockname()[1]}') as dead:
+                self.assertFalse(dead.readiness(0.05))
+
+    def test_attempt_has_its_unique_key(self):
+        key = self.c.idempotent('s').execute('k', '', lambda attempt: attempt.unique_key.encode())
+        self.assertEqual(key, b'85e238288c85c3282f1ecb482daf3d8f')
 
     def test_long_waits_are_explained_unless_another_holds_the_lock(self):
         with socket.socket() as closed, self.c.lock('taken'):

@@ -13,10 +13,14 @@ class Execution:
     """One call with an idempotency key. It exists before it asks, so that close() can undo it at any point."""
 
     def __init__(self, coordinator: _c.Handle, scope: Text, key: str) -> None:
-        self.coordinator, self._scope, self._key = coordinator, _c.slice_of(scope), key
+        self.coordinator, self._scope, self.key = coordinator, _c.slice_of(scope), key
         self.title = f"the operation {key!r} of {scope!r}"
         self._call = Call()
         self._attempt = _c.Handle(lib.tenure_attempt_free)
+
+    @property
+    def scope(self) -> str:
+        return self._scope.text()
 
     def begin(self, fingerprint: Text, options: _c.BeginOptions) -> Attempt | bytes:
         """The right to run the operation, or its stored response."""
@@ -76,13 +80,13 @@ class Execution:
     def _start(self, fingerprint: Text, options: _c.BeginOptions) -> Call:
         if options.wait_ms == _c.FOREVER and (lock := options.lock.read()):
             _pool_jobs.note_endless_wait((id(self.coordinator), lock))
-        return self._call.start(lib.tenure_begin_start, self.coordinator, self._scope, _c.slice_of(self._key),
+        return self._call.start(lib.tenure_begin_start, self.coordinator, self._scope, _c.slice_of(self.key),
                                 _c.slice_of(fingerprint), ctypes.byref(options))
 
     def _result(self) -> Attempt | bytes:
         with self._call as call:
             if self._attempt.take(lib.tenure_call_take_attempt, call):
-                return Attempt(self._attempt, self._key)
+                return Attempt(self._attempt, self.key)
             self._attempt.free()
             response = _c.Handle(lib.tenure_bytes_free, lib.tenure_call_take_response(call))
             response.retire()

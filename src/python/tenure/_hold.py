@@ -17,11 +17,12 @@ import threading
 from concurrent.futures import Future
 from typing import Any, Iterator
 
-from . import _c, _own_holds, errors
+from . import _c, _databases, _django, _own_holds, errors
 from ._c import lib
 from ._call import Call
 from ._log import log
 from ._pool_jobs import LockName, PoolJobs, current_job, note_endless_wait, run_afterwards
+from ._uncommitted import Watch
 from .signal import SLICE_MS, longest_block_ms
 
 # The holds that are not released. So no lock ends because its guard is collected.
@@ -37,12 +38,15 @@ class Hold:
     It exists before it asks. So drop() can undo it, wherever an exception has interrupted it.
     """
 
-    def __init__(self, coordinator: _c.Handle, name: _c.Slice, in_block: bool) -> None:
+    def __init__(self, coordinator: _c.Handle, name: _c.Slice, in_block: bool, allow_uncommitted: bool) -> None:
         self.coordinator, self.name = coordinator, name
         self.thread = threading.get_ident() if in_block else None  # the one that entered its `with` block
         self.is_in_block = in_block  # until that block has ended
         self.is_shared = False
         self.jobs: PoolJobs | None = None  # those of its block, if that is part of a coroutine
+        # The program says that its block may leave writes to a later commit, or has read the token to fence them.
+        self.allows_uncommitted = allow_uncommitted
+        self._watch: Watch | None = None
         self.guard = _c.Handle(lib.tenure_guard_free)
         self._task = 0
         self._call = Call()
@@ -67,6 +71,8 @@ class Hold:
 
     async def acquire_async(self, options: _c.LockOptions) -> None:
         self._task = id(asyncio.current_task())
+        if self.is_in_block and not self.allows_uncommitted:
+            await _django.run_on_waiting_thread(_django.listen)
         with self._unless_nested(options) as given:
             if not self._ask(given, 0):
                 await self._call.wait_async(self._spans_ms(given))
@@ -78,6 +84,21 @@ class Hold:
         self.is_in_block = False
         if self.jobs is not None:
             self.jobs.__exit__()
+        if self._watch is not None:
+            self._watch.end()
+
+    def failure_of_block(self, raised: object) -> errors.Error | None:
+        """The lock's loss, or else what is wrong with a block that has not `raised`. Call it before end_block()."""
+        loss = self.loss()
+        if loss or raised is not None or self._watch is None or self.allows_uncommitted:
+            return loss
+        if not self._watch.has_writes(self.jobs.unfinished() if self.jobs else ()):
+            return None
+        return errors.misplaced(errors.FailedPrecondition(
+            f"the block for the lock {self.name.text()!r} has left writes to a later commit, so the next holder would "
+            "not see them. Commit inside the block: under Django's ATOMIC_REQUESTS, the view needs "
+            "@transaction.non_atomic_requests. Or fence the writes with guard.token. If the lock guards something "
+            "else, give lock() allow_uncommitted=True"))
 
     def drop_after(self, jobs: list[Future[Any]]) -> None:
         run_afterwards(jobs, self.drop, f"the block for the lock {self.name.text()!r} has ended, but its release waits "
@@ -114,6 +135,8 @@ class Hold:
 
     def _begin_block(self) -> None:
         _own_holds.add(self)
+        if not self.allows_uncommitted:
+            self._watch = _databases.begin_watch()
         if asyncio._get_running_loop() is not None:
             self.jobs = PoolJobs(self.coordinator)
             self.jobs.__enter__()

@@ -172,7 +172,7 @@ class Worker:
 
     def _report(self, error: errors.Error) -> None:
         if self._on_error is None:
-            log.warning("%s: %s", self._title, error)
+            log.warning("%s: %r", self._title, error)
         else:
             self._run(self._on_error, error)
 

@@ -10,7 +10,7 @@ import threading
 import weakref
 from typing import Any, Callable, Mapping
 
-from . import _c, _hold, _pool_jobs, _worker, errors
+from . import _c, _databases, _hold, _pool_jobs, _worker, errors
 from ._c import Duration, Text, lib
 from ._call_thread import on_new_thread
 from ._call import Call
@@ -33,15 +33,21 @@ _test_state: _c.Handle | None = None  # the "memory:" that tenure.testing puts i
 
 @dataclasses.dataclass(frozen=True)
 class Readiness:
+    """It is true if it passes the probe."""
+
     can_grant: bool  # a lock could be granted now
     passes_probe: bool  # the answer for a platform's readiness probe
     reason: str  # what is missing; empty if all is well
+
+    def __bool__(self) -> bool:
+        return self.passes_probe
 
 
 class Coordinator:
     """From open() or start_replica(). Keep one for the life of the process. It is closed at exit."""
 
     def __init__(self, connect: Callable[[], _c.Handle], reopens: bool, options: _c.OpenOptions | None = None) -> None:
+        _databases.listen()  # before other threads run queries, and before the first session is used
         self._options = options
         self._handle: _c.Handle | None = connect() if _test_state is None else self._open_for_test()
         self._reopen = connect if reopens else None
@@ -51,7 +57,8 @@ class Coordinator:
         _open.add(self)
 
     def lock(self, name: Text, *, shared: bool = False, wait: Duration = None, cancel: Signal | None = None,
-             value: Text = "", lock_delay: Duration = 0, hold_limit: Duration = None) -> Lock:
+             value: Text = "", lock_delay: Duration = 0, hold_limit: Duration = None,
+             allow_uncommitted: bool = False) -> Lock:
         """The lock of this name, for `with` or `async with`. It is not reentrant.
 
         Inside the caller's own block for this lock, a wait without a limit raises FailedPrecondition. Another task or
@@ -67,9 +74,10 @@ class Coordinator:
         hold_limit: The lock is lost and released if this much time passes after the grant, or after the guard's last
             extend(). It is refused together with `lock_delay`. The time also passes while the event loop is blocked, or
             while another thread holds the GIL.
+        allow_uncommitted: Lets the block leave writes to a later commit. It suits a lock that guards something else.
         """
         return Lock(self._get, name, shared=shared, wait=wait, cancel=cancel, value=value, lock_delay=lock_delay,
-                    hold_limit=hold_limit)
+                    hold_limit=hold_limit, allow_uncommitted=allow_uncommitted)
 
     def holders(self, name: Text, timeout: Duration = 5) -> list[Holder]:
         """Reads who holds the lock, in one round trip: nobody, one holder, or the first 100 readers by token."""
@@ -163,8 +171,9 @@ class Coordinator:
             AlreadyExists. By default these are all arguments that differ from their defaults, as JSON. For a method, it
             gets the instance first.
         serializer: Converts further types to JSON and back.
-        outlives_rollback: Allows calls inside Django's atomic(), where they otherwise raise FailedPrecondition. It
-            suits a function whose effect a rollback cannot undo, such as a charge at a provider.
+        outlives_rollback: Allows calls inside Django's atomic(), and writes that the function leaves to a later commit.
+            Both otherwise raise FailedPrecondition. It suits a function whose effect a rollback cannot undo, such as a
+            charge at a provider.
         """
         return Idempotent(self._get, scope, wait=wait, deadline=deadline, retention=retention, fingerprint=fingerprint,
                           serializer=serializer, outlives_rollback=outlives_rollback, scopes=self._scopes)
@@ -208,7 +217,7 @@ class Coordinator:
             try:
                 _c.call(lib.tenure_shutdown, handle, limit_ms)
             except errors.Error as error:
-                log.warning("closing the coordinator: %s", error)
+                log.warning("closing the coordinator: %r", error)
             _hold.held -= {each for each in _hold.held.copy() if each.coordinator is handle and each.thread is None}
 
     async def close_async(self, limit: Duration = 10) -> None:

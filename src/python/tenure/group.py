@@ -99,7 +99,7 @@ class WorkGroup(_worker.Worker):
         def end() -> None:
             thrown = None if task.cancelled() else task.exception()
             if isinstance(thrown, errors.Error) and self._has_left and self._on_error is not None:
-                log.warning("%s: %s", self._title, thrown)  # the library calls `on_error` no more
+                log.warning("%s: %r", self._title, thrown)  # the library calls `on_error` no more
             try:
                 partition._end(None if thrown is None else self._failure_of(thrown, partition))
             finally:

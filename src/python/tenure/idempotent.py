@@ -4,10 +4,11 @@ import contextlib
 import functools
 import hashlib
 import inspect
+import shlex
 import sys
 from typing import Any, Awaitable, Callable, Concatenate, Iterable, Iterator, ParamSpec, TypeVar, overload
 
-from . import _c, _django, _fingerprint, errors
+from . import _c, _databases, _django, _fingerprint, errors
 from ._c import Duration, Text
 from ._classes import Classes
 from ._execution import Execution
@@ -151,6 +152,22 @@ class Idempotent:
     def _options(self, lock: Text) -> _c.BeginOptions:
         return _c.options(_c.BeginOptions, lock=_c.slice_of(lock), **self._times)
 
+    @contextlib.contextmanager
+    def _watching_writes(self, execution: Execution, jobs: PoolJobs | None) -> Iterator[None]:
+        """The function may have had other effects. So the error is one that is stored, and it does not run again."""
+        watch = None if self._outlives_rollback else _databases.begin_watch()
+        try:
+            yield
+            if watch is not None and watch.has_writes(jobs.unfinished() if jobs else ()):
+                forget = shlex.join(["tenure", "forget", "key", f"--scope={execution.scope}", execution.key])
+                raise errors.FailedPrecondition(
+                    "the function has run, but has left writes to a later commit. A rollback would undo them, and keep "
+                    "its result. Commit inside the function, or give idempotent() outlives_rollback=True. This error "
+                    f"is the key's outcome. To run the function again, use `{forget}`")
+        finally:
+            if watch is not None:
+                watch.end()
+
     def _run(self, execution: Execution, fingerprints: Iterable[Text], operation: Callable[[Attempt], bytes],
              lock: Text = "") -> bytes:
         try:
@@ -160,7 +177,8 @@ class Idempotent:
             if isinstance(begun, bytes):
                 return begun
             try:
-                response = _checked(operation(begun))
+                with self._watching_writes(execution, None):
+                    response = _checked(operation(begun))
             except errors.Error as failure:
                 with execution.finish(failure) as call, _same_failure(failure):
                     call.wait()
@@ -178,12 +196,12 @@ class Idempotent:
         has_outcome = False
         try:
             if not self._outlives_rollback:
-                await _django.refuse_inside_atomic_async()
+                await _django.run_on_waiting_thread(_django.refuse_inside_atomic)
             begun = await execution.begin_any_async(fingerprints, self._options(lock))
             if isinstance(begun, bytes):
                 return begun
             try:
-                with jobs:
+                with jobs, self._watching_writes(execution, jobs):
                     response = _checked(await operation(begun))
             except errors.Error as failure:
                 if errors.is_stored(failure):

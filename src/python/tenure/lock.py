@@ -17,8 +17,27 @@ from .signal import Signal, address_of
 _SURPLUS_MAX = 64
 
 
+class _ForFencing:
+    """An attribute of a LockGuard. A program that reads it fences its writes, so the next holder waits for them."""
+
+    def __set_name__(self, owner: type, name: str) -> None:
+        self._name = name
+
+    def __set__(self, guard: LockGuard, number: int) -> None:
+        vars(guard)[self._name] = number
+
+    def __get__(self, guard: LockGuard | None, owner: object = None) -> object:
+        if guard is None:
+            return self
+        guard._hold.allows_uncommitted = True
+        return vars(guard)[self._name]
+
+
 class LockGuard(Guard):
     """Holds a lock until unlock(), or until the coordinator is closed."""
+
+    if not TYPE_CHECKING:
+        token, fence = _ForFencing(), _ForFencing()
 
     def __init__(self, hold: Hold) -> None:
         super().__init__(hold.guard)
@@ -64,7 +83,7 @@ def _leave_to_jobs(block: Block, hold: Hold, raised: type[BaseException] | None)
     """Ends a block whose jobs in thread pools still count as its work, and keep the lock. False if it has none."""
     if hold.jobs is None or not (left := hold.jobs.unfinished() if raised else hold.jobs.given_up()):
         return False
-    loss = hold.loss() if hold in held else None
+    loss = hold.failure_of_block(raised) if hold in held else None
     if block.hold:
         block.detach()
     hold.end_block()
@@ -96,6 +115,9 @@ class Lock:
     unless the block has raised an exception of its own. Threads and tasks may share a Lock. Their blocks contend like
     processes.
 
+    It raises FailedPrecondition if the block leaves writes to a later commit of Django or SQLAlchemy, unless the
+    program has read the guard's `token` or `fence`. Let that exception pass, so that the transaction is rolled back.
+
     A block in a coroutine can leave a thread behind, as of asyncio.to_thread(). The release waits for that thread if
     the block is cancelled, raises, or has cancelled its wait for the thread.
 
@@ -107,10 +129,12 @@ class Lock:
     """
 
     def __init__(self, coordinator: Callable[[], _c.Handle], name: Text, *, shared: bool, wait: Duration,
-                 cancel: Signal | None, value: Text, lock_delay: Duration, hold_limit: Duration) -> None:
+                 cancel: Signal | None, value: Text, lock_delay: Duration, hold_limit: Duration,
+                 allow_uncommitted: bool) -> None:
         self._coordinator = coordinator
         self._name = _c.slice_of(name)
         self._cancel = cancel
+        self._allow_uncommitted = allow_uncommitted
         self._options = _c.options(_c.LockOptions, shared=shared, wait_ms=_c.milliseconds(wait),
                                    cancel=address_of(cancel), value=_c.slice_of(value),
                                    lock_delay_ms=_c.milliseconds(lock_delay),
@@ -143,7 +167,7 @@ class Lock:
         __aexit__ = Exit(_exit_async, is_async=True)
 
     def _acquire(self, block: Block | None, in_block: bool) -> LockGuard:
-        hold = Hold(self._coordinator(), self._name, in_block)
+        hold = Hold(self._coordinator(), self._name, in_block, self._allow_uncommitted)
         try:
             hold.acquire(self._options)
             return self._begin(block, hold)
@@ -152,7 +176,7 @@ class Lock:
             raise
 
     async def _acquire_async(self, block: Block | None, in_block: bool) -> LockGuard:
-        hold = Hold(self._coordinator(), self._name, in_block)
+        hold = Hold(self._coordinator(), self._name, in_block, self._allow_uncommitted)
         try:
             await hold.acquire_async(self._options)
             return self._begin(block, hold)
@@ -183,11 +207,10 @@ class Lock:
              release: Callable[[Hold], Call | None]) -> Call | None:
         if hold is None:
             return None
+        call, loss = None, hold.failure_of_block(raised) if hold in held else None
         hold.end_block()
-        call, loss = None, None
         try:
             if hold in held:
-                loss = hold.loss()
                 if loss or (raised is not None and not issubclass(raised, Exception)):
                     hold.drop()  # the answer is not worth a wait
                 else:

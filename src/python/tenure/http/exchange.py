@@ -215,7 +215,7 @@ class Exchange:
                 else:
                     call.wait()
         except errors.Error as error:
-            log.warning("the answer to a request with an Idempotency-Key may not be stored: %s", error)
+            log.warning("the answer to a request with an Idempotency-Key may not be stored: %r", error)
 
     def _encode(self, answer: Answer) -> bytes:
         return answer.encode(self._settings.replayed_headers)

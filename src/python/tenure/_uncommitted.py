@@ -1,0 +1,99 @@
+"""Finds the writes that a lock's block or an idempotent function leaves to a later commit.
+
+Such work puts a Watch into a context variable, which its child tasks and the threads of to_thread() inherit.
+_django.py and _sqlalchemy.py report each statement and each session to it. It recognises a write by the statement's
+first word, so it misses one inside a stored procedure or a function.
+"""
+from __future__ import annotations
+
+import asyncio
+import contextvars
+import re
+from concurrent.futures import Future
+from typing import Any, Callable, Collection
+
+from ._pool_jobs import current_job
+
+_START = r"(?:\s|\(|--[^\n]*\n|/\*(?:(?!\*/).)*\*/)*"
+_WRITE = re.compile(_START + r"(?:(?:INSERT|UPDATE|DELETE|MERGE|REPLACE|TRUNCATE)\b|"
+                    r"WITH\b.*[()]\s*(?:INSERT|UPDATE|DELETE|MERGE)\b)", re.IGNORECASE | re.DOTALL)
+_SAVEPOINT = re.compile(r"\s*(?:SAVEPOINT|(ROLLBACK)\s+TO(?:\s+SAVEPOINT)?)\s+(\S+)", re.IGNORECASE)
+_END = re.compile(r"\s*(?:COMMIT|ROLLBACK)\b", re.IGNORECASE)
+
+_watches: contextvars.ContextVar[tuple[Watch, ...]] = contextvars.ContextVar("tenure.watches", default=())
+
+
+class Source:
+    """A transaction or a session that the work has used."""
+
+    def __init__(self) -> None:
+        self.task, self.job = current_task(), current_job()
+
+    def has_writes(self) -> bool:
+        raise NotImplementedError
+
+
+class Journal(Source):
+    """What the work has sent in one transaction."""
+
+    def __init__(self, is_open: Callable[[], bool]) -> None:
+        super().__init__()
+        self._is_open = is_open
+        self.wrote = False
+        self._wrote_before: dict[str, bool] = {}  # by the name of each savepoint
+
+    def note(self, statement: str) -> None:
+        if savepoint := _SAVEPOINT.match(statement):
+            if savepoint[1]:
+                self.wrote = self._wrote_before.get(savepoint[2], False)
+            else:
+                self._wrote_before[savepoint[2]] = self.wrote
+        elif _END.match(statement):
+            self.wrote = False
+        elif not self.wrote:
+            self.wrote = _WRITE.match(statement) is not None
+
+    def has_writes(self) -> bool:
+        return self.wrote and self._is_open()
+
+
+class Watch:
+    """Watches from its construction until end()."""
+
+    def __init__(self) -> None:
+        self.sources: dict[object, Source] = {}
+        self.is_active = True
+        _watches.set((*active_watches(), self))
+
+    def end(self) -> None:
+        """A context may keep this object, but must not keep its sessions."""
+        self.is_active = False
+        self.sources = {}
+
+    def has_writes(self, running_jobs: Collection[Future[Any]]) -> bool:
+        """Leaves out the tasks and jobs that the work has begun, and that go on in the background."""
+        return any((each.task is None or each.task is current_task() or each.task.done()) and
+                   each.job not in running_jobs and each.has_writes() for each in self.sources.copy().values())
+
+
+def active_watches() -> list[Watch]:
+    return [each for each in _watches.get() if each.is_active]
+
+
+def note_statement(transaction: object, is_open: Callable[[], bool], statement: object) -> None:
+    """`statement` has succeeded, in a transaction that is not committed as long as `is_open` says so."""
+    for watch in active_watches():
+        journal = watch.sources.get(transaction)
+        if not isinstance(journal, Journal):
+            journal = watch.sources[transaction] = Journal(is_open)
+        if isinstance(statement, str):
+            journal.note(statement)
+
+
+def note_end(transaction: object) -> None:
+    for watch in active_watches():
+        watch.sources.pop(transaction, None)
+
+
+def current_task() -> asyncio.Task[Any] | None:
+    return None if asyncio._get_running_loop() is None else asyncio.current_task()

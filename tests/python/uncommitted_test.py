@@ -1,0 +1,272 @@
+"""A lock's block and an idempotent function raise if they leave writes to a later commit."""
+import asyncio
+import contextlib
+import shlex
+import tempfile
+import threading
+import unittest
+
+import asgiref.sync
+import django
+import django.test
+import sqlalchemy.orm
+import tenure
+from django.conf import settings
+from django.db import connection, transaction
+from fixtures import OnMemory, needs
+
+settings.configure(DATABASES={'default': {'ENGINE': 'django.db.backends.sqlite3', 'NAME': ':memory:'}})
+django.setup()
+connection.cursor().execute('CREATE TABLE t (n int)')
+
+
+class Row(sqlalchemy.orm.declarative_base()):
+    __tablename__ = 't'
+    id = sqlalchemy.Column(sqlalchemy.Integer, primary_key=True)
+    n = sqlalchemy.Column(sqlalchemy.Integer)
+
+
+class Watched:
+    """Runs `work` in a lock's block, and as an idempotent function. `around` is the caller's transaction."""
+
+    def setUp(self):
+        self.c = tenure.open('memory:')
+        self.addCleanup(self.c.close)
+        self.keys = map(str, range(1000))
+
+    def is_refused(self, call, around):
+        try:
+            with around():
+                call()
+        except tenure.FailedPrecondition as error:
+            self.assertIn('later commit', str(error))
+            return True
+        return False
+
+    def in_block(self, work, around):
+        def call():
+            with self.c.lock('a', wait=0):
+                work()
+        return self.is_refused(call, around)
+
+    def in_function(self, work, around):
+        return self.is_refused(lambda: self.c.idempotent('s').execute(next(self.keys), '', lambda _: (work(), b'')[1]),
+                               around)
+
+    def check(self, refused, works, around):
+        for number, work in enumerate(works):
+            with self.subTest(number):
+                self.assertEqual((self.in_block(work, around), self.in_function(work, around)), (refused, refused))
+
+
+def write(statement='INSERT INTO t VALUES (1)'):
+    connection.cursor().execute(statement)
+
+
+def read():
+    connection.cursor().execute('WITH x AS (SELECT n FROM t) SELECT count(*) AS updates FROM x')
+
+
+def write_in_savepoint(succeeds):
+    with contextlib.suppress(KeyError), transaction.atomic():
+        write()
+        if not succeeds:
+            raise KeyError
+
+
+@contextlib.contextmanager
+def without_autocommit():
+    transaction.set_autocommit(False)
+    try:
+        yield
+    finally:
+        transaction.rollback()
+        transaction.set_autocommit(True)
+
+
+class DjangoCases(Watched):
+    def test_block_inside_atomic_raises_only_if_a_write_is_left(self):
+        for work in (write, lambda: write_in_savepoint(True), lambda: (write(), write_in_savepoint(False)),
+                     lambda: write('/* a\ncomment */ update t SET n = 2'),
+                     lambda: write('WITH x AS (SELECT 1) DELETE FROM t')):
+            self.assertTrue(self.in_block(work, transaction.atomic))
+        for work in read, lambda: write_in_savepoint(False):
+            self.assertFalse(self.in_block(work, transaction.atomic))
+
+    def test_work_that_commits_inside_passes(self):
+        self.check(False, [write, lambda: write_in_savepoint(True)], contextlib.nullcontext)
+
+    def test_write_before_the_block_does_not_count(self):
+        with transaction.atomic():
+            write()
+            self.assertFalse(self.in_block(read, contextlib.nullcontext))
+
+    def test_token_fence_and_option_allow_it(self):
+        for name in 'token', 'fence':
+            with transaction.atomic(), self.c.lock('a') as guard:
+                write(f'INSERT INTO t VALUES ({getattr(guard, name) % 1000})')
+        with transaction.atomic(), self.c.lock('a', allow_uncommitted=True):
+            write()
+
+    def test_own_exception_of_the_block_passes(self):
+        with self.assertRaises(KeyError), transaction.atomic(), self.c.lock('a'):
+            write()
+            raise KeyError
+
+    def test_async_block_sees_the_transaction_of_the_thread_that_waits_for_it(self):
+        @asgiref.sync.async_to_sync
+        async def view():
+            async with self.c.lock('a'):
+                await asgiref.sync.sync_to_async(write)()
+        self.assertTrue(self.is_refused(view, transaction.atomic))
+        self.assertFalse(self.is_refused(view, contextlib.nullcontext))
+
+
+class Django(DjangoCases, unittest.TestCase):
+    def test_without_autocommit(self):
+        self.check(True, [write, lambda: (write(), transaction.commit(), write())], without_autocommit)
+        self.check(False, [read, lambda: (write(), transaction.commit(), read()),
+                           lambda: (write(), transaction.rollback())], without_autocommit)
+
+    def test_error_of_a_function_is_stored_and_says_how_to_go_on(self):
+        runs = []
+
+        def pay(**options):
+            with without_autocommit():
+                return self.c.idempotent('my pay', **options).execute('k', '', lambda _: runs.append(write()) or b'')
+        for _ in range(2):
+            with self.assertRaisesRegex(tenure.FailedPrecondition, 'outlives_rollback') as refused:
+                pay()
+        self.assertEqual(len(runs), 1)
+        advice = shlex.split(str(refused.exception).split('`')[1])
+        self.assertEqual(advice, ['tenure', 'forget', 'key', '--scope=my pay', 'k'])
+        with without_autocommit():
+            self.c.idempotent('s', outlives_rollback=True).execute('k', '', lambda _: write() or b'')
+
+
+class InDjangosTestCase(DjangoCases, django.test.TestCase):
+    pass
+
+
+def new_engine(test, **options):
+    folder = tempfile.TemporaryDirectory()
+    test.addCleanup(folder.cleanup)
+    engine = sqlalchemy.create_engine(f'sqlite:///{folder.name}/db', future=True,
+                                      connect_args={'check_same_thread': False}, **options)
+    test.addCleanup(engine.dispose)
+    Row.metadata.create_all(engine)
+    with engine.begin() as core:
+        core.execute(sqlalchemy.insert(Row).values(id=1, n=0))
+    return engine
+
+
+class SqlAlchemy(Watched, unittest.TestCase):
+    def setUp(self):
+        super().setUp()
+        self.engine = new_engine(self)
+
+    @contextlib.contextmanager
+    def request(self, bind=None):
+        with sqlalchemy.orm.Session(bind or self.engine) as self.session:
+            self.row = self.session.get(Row, 1)
+            yield
+
+    def add(self):
+        self.session.add(Row())
+
+    def change(self):
+        self.row.n += 1
+
+    def query(self):
+        self.session.query(Row).all()
+
+    def test_each_kind_of_write_is_found(self):
+        self.check(True, [self.add, self.change, lambda: self.session.delete(self.row),
+                          lambda: (self.add(), self.session.flush()), lambda: (self.change(), self.query()),
+                          lambda: self.session.execute(sqlalchemy.update(Row).values(n=5)),
+                          lambda: self.session.execute(sqlalchemy.text('DELETE FROM t')),
+                          lambda: self.session.bulk_save_objects([Row()]),
+                          lambda: (self.add(), self.session.commit(), self.change())], self.request)
+
+    def test_work_that_reads_commits_or_rolls_back_passes(self):
+        self.check(False, [self.query, lambda: (self.change(), self.session.commit(), self.query()),
+                           lambda: (self.add(), self.session.flush(), self.session.rollback()),
+                           lambda: setattr(self.row, 'n', self.row.n)], self.request)
+
+    def test_changes_from_before_the_work_do_not_count_even_if_it_flushes_them(self):
+        @contextlib.contextmanager
+        def with_pending_changes():
+            with self.request():
+                self.add()
+                self.change()
+                yield
+        self.check(False, [int, self.query], with_pending_changes)
+        self.check(True, [self.change, lambda: (self.add(), self.query())], with_pending_changes)
+
+    def test_connection_without_a_session(self):
+        @contextlib.contextmanager
+        def connected(engine):
+            with engine.connect() as self.core:
+                yield
+
+        def insert():
+            self.core.execute(sqlalchemy.insert(Row).values(n=1))
+        self.check(True, [insert], lambda: connected(self.engine))
+        self.check(False, [lambda: (insert(), self.core.commit())], lambda: connected(self.engine))
+        for engine in (new_engine(self, isolation_level='AUTOCOMMIT'),
+                       self.engine.execution_options(isolation_level='AUTOCOMMIT')):
+            self.check(False, [insert], lambda: connected(engine))
+
+    def test_commit_of_a_session_inside_a_tests_own_transaction_counts(self):
+        with self.engine.connect() as core, core.begin():
+            self.check(False, [lambda: (self.add(), self.session.commit())], lambda: self.request(core))
+
+
+class Coroutines(OnMemory):
+    def setUp(self):
+        super().setUp()
+        self.session = sqlalchemy.orm.Session(new_engine(self))
+        self.addCleanup(self.session.close)
+
+    async def test_write_of_an_awaited_thread_is_found(self):
+        async def pay(attempt):
+            await asyncio.to_thread(self.session.add, Row())
+            return b''
+        with self.assertRaisesRegex(tenure.FailedPrecondition, 'later commit'):
+            await self.c.idempotent('s').execute_async('k', '', pay)
+        with self.assertRaisesRegex(tenure.FailedPrecondition, 'later commit'):
+            async with self.c.lock('a'):
+                await pay(None)
+        self.assertTrue(self.is_free('a'))
+
+    async def test_task_or_thread_that_goes_on_in_the_background_does_not_count(self):
+        wrote, may_end = asyncio.Event(), threading.Event()
+        self.addCleanup(may_end.set)
+        loop = asyncio.get_running_loop()
+
+        def in_thread():
+            self.session.add(Row())
+            loop.call_soon_threadsafe(wrote.set)
+            may_end.wait()
+
+        async def in_task():
+            self.session.add(Row())
+            wrote.set()
+            await asyncio.to_thread(may_end.wait)
+        tasks = []
+        for background in in_task, lambda: asyncio.to_thread(in_thread):
+            async with self.c.lock('a'):
+                wrote.clear()
+                tasks.append(asyncio.create_task(background()))
+                await wrote.wait()
+        may_end.set()
+        await asyncio.gather(*tasks)
+
+    @needs('greenlet')
+    async def test_write_in_the_greenlet_of_an_async_session_is_found(self):
+        with self.assertRaisesRegex(tenure.FailedPrecondition, 'later commit'):
+            async with self.c.lock('a'):
+                await sqlalchemy.util.greenlet_spawn(self.session.execute, sqlalchemy.delete(Row))
+
+
+unittest.main()
