@@ -102,8 +102,11 @@ enum class ConditionKind : std::uint8_t {
   // The member has started within the last minute, and it and the running voter `peer` do not reach
   // each other yet.
   kLinkMissing = 43,
+  // The member's secret_file has several secrets. The message says how many connections still use
+  // another one than the first.
+  kSecretChanging = 44,
 };
-inline constexpr ConditionKind kLastConditionKind = ConditionKind::kLinkMissing;
+inline constexpr ConditionKind kLastConditionKind = ConditionKind::kSecretChanging;
 
 // A condition has the details that apply to its cause. Their names are:
 //   peer, peers           The other member or members that the condition concerns

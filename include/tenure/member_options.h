@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
@@ -108,8 +109,8 @@ struct MemberOptions {
   std::string tls_key = {};
   std::string tls_ca = {};
   // Rejects members and clients that use plain text. If it is not set, it is on for a member that
-  // has a secret or TLS files, or listens beyond loopback. Such a member with neither does not
-  // start. Turn it off behind a service mesh, or while a cluster moves to TLS.
+  // has a secret or TLS files, or listens or lists a member beyond loopback. Such a member with
+  // neither does not start. Turn it off behind a service mesh, or while a cluster moves to TLS.
   Toggle require_tls = {};
 
   // The path of the file that says what each client may do (docs/operate/security.md, ACL rules).
@@ -211,6 +212,11 @@ struct MemberOptions {
   // again when it changes. Any process with a secret can act as a member. So Member::Start refuses
   // it beside `permissions` or a `tls_` file, and with a Transport that does not apply it.
   std::string secret_file = {};
+
+  // Without a secret or certificates, a member admits only its own user and root, and these users,
+  // by name or number. So does its status page without a certificate. `require_tls = false` admits
+  // everybody.
+  std::vector<std::string> local_users = {};
 };
 
 // Checks `id`, `cluster` and `limits` without starting anything. kInvalidArgument says what to

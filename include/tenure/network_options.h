@@ -8,6 +8,7 @@
 
 #include <cstddef>
 #include <string>
+#include <vector>
 
 #include "absl/time/time.h"
 #include "tenure/arguments.h"
@@ -80,6 +81,7 @@ struct TransportOptions {
   std::string tls_member_ca = {};
   std::string tls_crl = {};
   std::string secret_file = {};
+  std::vector<std::string> local_users = {};
 };
 
 struct ConnectOptions {

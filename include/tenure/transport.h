@@ -168,6 +168,7 @@ struct Identity {
   MemberId id;
   std::string address;
   std::string listen;
+  std::vector<std::string> listed = {};  // the addresses of all members in the list
 };
 
 struct Peer {

@@ -37,7 +37,7 @@ std::vector<Setting> ClientSettings(Options& options) {
   }
   add("require-tls", SwitchField(options.require_tls),
       "Refuse connections without TLS. By default on with a secret or certificates, and for a "
-      "member that listens beyond loopback");
+      "member that listens or lists a member beyond loopback");
   return settings;
 }
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <ranges>
 #include <set>
 #include <utility>
 #include <vector>
@@ -16,6 +17,7 @@
 #include "absl/strings/strip.h"
 #include "base/cluster_list.h"
 #include "base/text.h"
+#include "base/tls_settings.h"
 #include "config/edit_distance.h"
 #include "config/settings.h"
 
@@ -50,6 +52,47 @@ bool NearlyNames(absl::string_view given, absl::string_view setting) {
                                                                : 2);
 }
 
+// Kubernetes sets such variables for each Service, as TENURE_TLS_PORT for one named tenure-tls
+// (https://kubernetes.io/docs/concepts/services-networking/service/#environment-variables).
+bool IsOfService(absl::string_view variable) {
+  return absl::EndsWith(variable, "_PORT") || absl::EndsWith(variable, "_SERVICE_HOST") ||
+         absl::StrContains(variable, "_PORT_");
+}
+
+// A variable that is ignored, but is nearly that of a setting.
+struct NearMiss {
+  std::string variable;
+  std::string setting;
+  bool is_empty = false;
+};
+
+// `names` has those of the caller's settings besides those of a replica.
+std::vector<NearMiss> NearMisses(std::vector<std::string> names) {
+  ReplicaOptions unused;
+  for (const auto& settings : {MemberSettings(unused), ReplicaSettings(unused)}) {
+    for (const Setting& setting : settings) names.push_back(setting.name);
+  }
+  constexpr absl::string_view kPrefix = "TENURE_";
+  std::vector<NearMiss> misses;
+  for (char** entry = environ; entry != nullptr && *entry != nullptr; ++entry) {
+    const std::pair<std::string, absl::string_view> parts =
+        absl::StrSplit(*entry, absl::MaxSplits('=', 1));
+    const std::string& variable = parts.first;
+    if (!absl::StartsWithIgnoreCase(variable, kPrefix) || IsOfService(variable) ||
+        std::ranges::contains(names, variable, VariableOf)) {
+      continue;
+    }
+    const std::string given =
+        absl::StrReplaceAll(absl::AsciiStrToLower(variable.substr(kPrefix.size())), {{"_", "-"}});
+    std::vector<std::string> near = names;
+    std::erase_if(near, [&](const std::string& name) { return !NearlyNames(given, name); });
+    if (near.empty()) continue;
+    const auto distance = [&](const std::string& name) { return EditDistance(given, name); };
+    misses.push_back({variable, std::ranges::min(near, {}, distance), parts.second.empty()});
+  }
+  return misses;
+}
+
 }  // namespace
 
 std::string VariableOf(absl::string_view name) {
@@ -72,30 +115,34 @@ Values EnvironmentValues(absl::Span<const Setting> settings) {
 }
 
 std::vector<std::string> WarningsOfVariables(std::vector<std::string> more) {
-  ReplicaOptions unused;
-  for (const auto& settings : {MemberSettings(unused), ReplicaSettings(unused)}) {
-    for (const Setting& setting : settings) more.push_back(setting.name);
-  }
-  constexpr absl::string_view kPrefix = "TENURE_";
   std::vector<std::string> warnings;
-  for (char** entry = environ; entry != nullptr && *entry != nullptr; ++entry) {
-    absl::string_view variable = *entry;
-    variable = variable.substr(0, variable.find('='));
-    const auto is_read = [variable](const std::string& name) {
-      return VariableOf(name) == variable;
-    };
-    if (!absl::StartsWithIgnoreCase(variable, kPrefix) || std::ranges::any_of(more, is_read))
-      continue;
-    const std::string given =
-        absl::StrReplaceAll(absl::AsciiStrToLower(variable.substr(kPrefix.size())), {{"_", "-"}});
-    std::vector<std::string> near = more;
-    std::erase_if(near, [&](const std::string& name) { return !NearlyNames(given, name); });
-    if (near.empty()) continue;
-    const auto distance = [&](const std::string& name) { return EditDistance(given, name); };
-    warnings.push_back(absl::StrCat("ignores the variable ", Shown(variable), ": did you mean ",
-                                    VariableOf(std::ranges::min(near, {}, distance)), "?"));
+  for (const NearMiss& miss : NearMisses(std::move(more))) {
+    warnings.push_back(absl::StrCat("ignores the variable ", Shown(miss.variable),
+                                    ": did you mean ", VariableOf(miss.setting), "?"));
   }
   return warnings;
+}
+
+absl::Status CheckVariablesOfMember(ReplicaOptions options, const Values& given,
+                                    std::vector<std::string> more) {
+  InheritTlsFiles(options.member, TlsFilesOf(options.transport));
+  ReplicaOptions defaults;
+  const std::vector<Setting> chosen = MemberSettings(options);
+  const std::vector<Setting> unchosen = MemberSettings(defaults);
+  for (const NearMiss& miss : NearMisses(std::move(more))) {
+    if (miss.is_empty || given.contains(miss.setting)) continue;
+    for (const auto& [setting, by_default] : std::views::zip(chosen, unchosen)) {
+      if (setting.name != miss.setting || !setting.protects ||
+          setting.field.print() != by_default.field.print()) {
+        continue;
+      }
+      return absl::InvalidArgumentError(
+          absl::StrCat("the variable ", Shown(miss.variable),
+                       " has no effect, so this member would run without ", setting.name,
+                       ": rename it to ", VariableOf(setting.name), ", or unset it"));
+    }
+  }
+  return absl::OkStatus();
 }
 
 std::vector<std::string> WarningsOfReplicaVariables(absl::string_view cluster, bool has_http) {

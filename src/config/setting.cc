@@ -13,6 +13,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "base/text.h"
@@ -161,6 +162,17 @@ Field TransportField(TransportKind& kind) {
                 return absl::OkStatus();
               },
           .print = [&kind] { return kind == TransportKind::kHttp2 ? "http2" : "grpc"; }};
+}
+
+Field NamesField(std::vector<std::string>& names) {
+  return {.kind = Field::Kind::kList,
+          .placeholder = "LIST",
+          .parse =
+              [&names](absl::string_view text) {
+                names = absl::StrSplit(text, absl::ByAnyChar(", \t"), absl::SkipEmpty());
+                return absl::OkStatus();
+              },
+          .print = [&names] { return absl::StrJoin(names, ","); }};
 }
 
 Field LimitsField(ClusterLimits& limits) {

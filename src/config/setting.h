@@ -7,6 +7,7 @@
 #include <limits>
 #include <map>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -48,6 +49,7 @@ Field DurationField(absl::Duration& duration, absl::Duration min = absl::ZeroDur
 Field SizeField(std::size_t& bytes, std::uint64_t min = 1, std::uint64_t max = kNoLimit);
 Field FractionField(double& fraction, double max);
 Field TransportField(TransportKind& kind);
+Field NamesField(std::vector<std::string>& names);  // separated by commas
 Field LimitsField(ClusterLimits& limits);
 
 absl::StatusOr<std::uint64_t> ParseNumber(absl::string_view text, std::uint64_t min,
@@ -73,6 +75,8 @@ struct Setting {
   std::string group;  // the heading in the help; empty for the common settings
   // An empty variable counts as not set. For other settings it is an error.
   bool ignores_empty_variable = false;
+  // It protects data or access. So a member refuses to start if only a misspelt variable gives it.
+  bool protects = false;
 };
 
 // A setting's text, and where it came from.

@@ -127,6 +127,10 @@ void AddTls(ReplicaOptions& options, std::vector<Setting>& settings) {
       {"permissions", PathField(member.permissions),
        "The rules of which client may do what, the same on every member. Needs certificates",
        "TLS"});
+  settings.push_back({"local-users", NamesField(member.local_users),
+                      "The users that may connect on loopback without TLS, beside the member's own "
+                      "and root: names or numbers",
+                      "TLS", /*ignores_empty_variable=*/true});
 }
 
 void AddTuning(ReplicaOptions& options, std::vector<Setting>& settings) {
@@ -188,6 +192,12 @@ std::vector<Setting> MemberSettings(ReplicaOptions& options) {
   AddCommon(options, settings);
   AddTls(options, settings);
   AddTuning(options, settings);
+  constexpr absl::string_view kProtective[] = {
+      "data",        "strict-restart", "existing-cluster", "form-on-order", "revision-floor",
+      "secret-file", "tls-cert",       "tls-key",          "tls-ca",        "tls-member-ca",
+      "tls-crl",     "require-tls",    "permissions"};
+  for (Setting& setting : settings)
+    setting.protects = std::ranges::contains(kProtective, setting.name);
   return settings;
 }
 

@@ -66,6 +66,7 @@ absl::StatusOr<std::unique_ptr<Member>> StartMember(MemberOptions options,
   // values, Member::Start returns an error.
   TransportOptions merged = transport;
   InheritTlsFiles(merged, TlsFilesOf(options));
+  merged.local_users.append_range(options.local_users);
   absl::StatusOr<std::unique_ptr<Transport>> network = TransportFor(options.transport, merged);
   if (!network.ok()) return network.status();
   return Member::Start(std::move(options), *std::move(network), *std::move(made));

@@ -47,6 +47,29 @@ TEST(Environment, WarnsOnlyOfAVariableThatIsNearlyOneOfOurs) {
   }
 }
 
+TEST(Environment, MemberRefusesANearMissOnlyOfAProtectiveSettingThatNothingElseGives) {
+  const auto refusal = [](const char* variable, const ReplicaOptions& options = {},
+                          const Values& given = {}, const char* value = "x") {
+    const for_testing::ScopedVariable set(variable, value);
+    return std::string(CheckVariablesOfMember(options, given).message());
+  };
+  for (const char* const near :
+       {"TENURE_DATA_DIR", "TENURE_PERMISSIONS_FILE", "TENURE_SECRET", "TENURE_TLS_CRL_FILE",
+        "TENURE_REQUIRE_SSL", "TENURE_EXISTING_CLUSTR"}) {
+    EXPECT_THAT(refusal(near), ::testing::HasSubstr(near));
+  }
+  // Kubernetes sets the first four, for Services named tenure-tls and tenure-data.
+  for (const char* const harmless :
+       {"TENURE_TLS_PORT", "TENURE_DATA_SERVICE_HOST", "TENURE_DATA_PORT_80_TCP_ADDR",
+        "TENURE_TLS_SERVICE_PORT", "TENURE_UNIQUE_KEY", "TENURE_MAX_TTL"}) {
+    EXPECT_EQ(refusal(harmless), "");
+  }
+  EXPECT_EQ(refusal("TENURE_DATA_DIR", {.member = {.data = "d"}}), "");
+  EXPECT_EQ(refusal("TENURE_SECRET", {.transport = {.secret_file = "s"}}), "");
+  EXPECT_EQ(refusal("TENURE_EXISTING_CLUSTR", {}, {{"existing-cluster", {"false", "flag"}}}), "");
+  EXPECT_EQ(refusal("TENURE_DATA_DIR", {}, {}, ""), "");
+}
+
 TEST(Environment, WarnsOfVariablesWithoutAnEffectOnAReplica) {
   const auto warnings = [](const char* variable, const char* cluster) {
     const for_testing::ScopedVariable set(variable, "x");

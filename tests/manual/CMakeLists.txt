@@ -50,8 +50,10 @@ if(TARGET tenure_program AND NOT TENURE_SANITIZE)
       DEPS tenure_program PROCESS SLOW TIMEOUT 1200)
   endforeach()
   if(TENURE_BUILD_HTTP AND TENURE_BUILD_SQLITE)
-    tenure_script_test(manual_scripts.defaults COMMAND python3 -B procedures/defaults_test.py ${PROJECT_BINARY_DIR}/bin
-      DEPS tenure_program PROCESS)
+    foreach(name access defaults)
+      tenure_script_test(manual_scripts.${name} COMMAND python3 -B procedures/${name}_test.py ${PROJECT_BINARY_DIR}/bin
+        DEPS tenure_program PROCESS)
+    endforeach()
   endif()
   if(TARGET replica_program)
     tenure_script_test(manual_scripts.deploying COMMAND python3 -B procedures/deploying_test.py ${PROJECT_BINARY_DIR}/bin

@@ -468,7 +468,8 @@ TEST_F(HttpsTest, RequiredTlsNeedsValidCertificateExceptForProbesWhichRevealNoNa
 // The member is in no cluster, because metrics are needed most then.
 TEST_F(HttpsTest, RulesDecideWhoReadsPageAndMetrics) {
   Write("rules", absl::StrCat("certificate all observe *\ncertificate some observe a/\ntoken ",
-                              net::DigestOf("secret"), " observe *\n"));
+                              net::DigestOf("secret"), " observe *\ntoken ",
+                              net::DigestOf("scraper"), " observe /metrics\n"));
   Process member = ServeTls(2, {"--require-tls", "--permissions=" + Path("rules")});
   const std::string url = UrlOf(member);
   ASSERT_TRUE(Becomes(url + "/readyz?probe", "200 ", With({})));
@@ -478,6 +479,8 @@ TEST_F(HttpsTest, RulesDecideWhoReadsPageAndMetrics) {
     EXPECT_THAT(Fetch(url + "/", allowed), StartsWith("200 "));
     EXPECT_THAT(Fetch(url + "/readyz", allowed), HasSubstr("n2"));
   }
+  EXPECT_THAT(Fetch(url + "/metrics", With({"-uany:scraper"})), StartsWith(kMetricsAllowed));
+  EXPECT_THAT(Fetch(url + "/api/locks", With({"-uany:scraper"})), StartsWith("403 "));
   EXPECT_THAT(Fetch(Plain(url) + "/metrics", bearer), StartsWith("400 "));
   for (const Words& unknown : {With({"-i"}), With({"-i", "-uany:wrong"})}) {
     for (const char* const path : {"/", "/metrics"}) {

@@ -131,6 +131,13 @@ absl::Status CheckListAndAddName(const ReplicaOptions& options, config::Values& 
   return absl::OkStatus();
 }
 
+std::vector<std::string> NamesOfProgramSettings() {
+  std::vector<std::string> names = {"config", "endpoints"};
+  ServeOptions unused;
+  for (const config::Setting& setting : ServeSettings(unused)) names.push_back(setting.name);
+  return names;
+}
+
 }  // namespace
 
 std::vector<config::Setting> ServeSettings(ServeOptions& options) {
@@ -164,6 +171,9 @@ absl::StatusOr<ServeFlags> ResolveServeFlags(config::Values command_line) {
   const std::vector<config::Setting> settings = ServeSettings(options);
   if (absl::Status added = AddLowerSources(settings, values); !added.ok()) return added;
   if (absl::Status valid = config::Apply(values, settings); !valid.ok()) return valid;
+  const absl::Status spelt =
+      config::CheckVariablesOfMember(options.replica, values, NamesOfProgramSettings());
+  if (!spelt.ok()) return spelt;
 
   const MemberOptions& member = options.replica.member;
   const HostPort listen(member.listen);
@@ -220,10 +230,7 @@ absl::StatusOr<std::string> EndpointsOfClusterVariable(bool probe) {
 }
 
 std::vector<std::string> WarningsOfProgramVariables() {
-  std::vector<std::string> names = {"config", "endpoints"};
-  ServeOptions unused;
-  for (const config::Setting& setting : ServeSettings(unused)) names.push_back(setting.name);
-  return config::WarningsOfVariables(std::move(names));
+  return config::WarningsOfVariables(NamesOfProgramSettings());
 }
 
 ServeOptions OptionsOf(const ServeFlags& flags) {

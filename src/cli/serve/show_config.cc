@@ -27,6 +27,7 @@
 #include "member/access/rule_file.h"
 #include "monitoring/http/http_service.h"
 #include "transport/net/host_lookup.h"
+#include "transport/net/local_users.h"
 #include "transport/streams/transport_options.h"
 #include "transport/tls/tls.h"
 
@@ -45,11 +46,17 @@ absl::Status CheckListener(const MemberOptions& member) {
   const auto self = std::ranges::find(members, member.id, &Peer::name);
   if (self == members.end()) return absl::OkStatus();
   const std::string listen = net::AddressToBind(self->address, member.listen);
-  if (!HostPort(listen).host.empty()) {
+  const auto is_loopback = [&listen] {
     const net::Addresses found = net::LookUp(listen);
-    if (!found.ok() || IsLoopback(found->front())) return absl::OkStatus();
-  }
-  return net::CheckBeyondLoopback(TlsFilesOf(member), listen);
+    return !found.ok() || IsLoopback(found->front());
+  };
+  absl::Status first = !HostPort(listen).host.empty() && is_loopback()
+                           ? absl::OkStatus()
+                           : net::CheckBeyondLoopback(TlsFilesOf(member), listen);
+  std::vector<std::string> listed;
+  for (const Peer& peer : members) listed.push_back(peer.address);
+  first.Update(net::CheckListed(TlsFilesOf(member), listed));
+  return first;
 }
 
 absl::Status CheckRuleFile(const MemberOptions& member) {
@@ -96,6 +103,7 @@ absl::Status CheckAsAtStart(const ServeOptions& options) {
   if (!options.http.empty()) first.Update(monitoring::HttpService::Check(options.http));
   first.Update(CheckCertificates(member));
   first.Update(CheckListener(member));
+  first.Update(net::IdsOfUsers(member.local_users).status());
   first.Update(CheckWritable("audit-log", options.audit_log, /*directory=*/false));
   first.Update(CheckWritable("data", member.data, /*directory=*/true));
   return first;

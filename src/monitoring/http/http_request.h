@@ -21,6 +21,7 @@ struct HttpRequest {
   bool has_via = false;   // a proxy has added the header Via
   std::string authorization = {};
   std::string remote = {};   // the client's IP address and port
+  int socket = -1;           // valid only until the handler returns
   bool to_loopback = false;  // the client has connected to a loopback address
   bool tls = false;
   net::Chain presented = {};  // the client's certificate and its issuers, not verified yet

@@ -69,6 +69,7 @@ HttpRequest RequestOf(evhttp_request* request, const HttpConnection& connection)
           .has_via = evhttp_find_header(headers, "Via") != nullptr,
           .authorization = OrEmpty(evhttp_find_header(headers, "Authorization")),
           .remote = net::RemoteOf(bufferevent_getfd(connection.filter())),
+          .socket = bufferevent_getfd(connection.filter()),
           .to_loopback = IsOnLoopback(bufferevent_getfd(connection.filter())),
           .tls = tls != nullptr,
           .presented = tls == nullptr ? net::Chain() : tls->presented()};

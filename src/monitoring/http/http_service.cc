@@ -15,6 +15,7 @@
 #include "monitoring/http/http_server.h"
 #include "monitoring/http/routes.h"
 #include "transport/net/listening_socket.h"
+#include "transport/net/local_users.h"
 #include "transport/tls/tls_watch.h"
 
 #ifdef TENURE_WITH_PROMETHEUS
@@ -59,6 +60,12 @@ class RunningHttpService final : public HttpService {
                                .host = std::string(HostPort(address).host),
                                .listens_on_loopback = socket->loopback(),
                                .page_is_public = page_is_public};
+    if (*tls == nullptr && !page_is_public) {
+      absl::StatusOr<std::vector<uid_t>> users = net::IdsOfUsers(member.local_users);
+      if (!users.ok()) return users.status();
+      options.local_users = net::LocalUsers::Open(socket->descriptor(), *std::move(users));
+      has_unchecked_users_ = options.local_users == nullptr;
+    }
 #ifdef TENURE_WITH_PROMETHEUS
     const auto registry = std::make_shared<::prometheus::Registry>();
     metrics_ = NewPrometheusMetrics(registry);
@@ -82,6 +89,7 @@ class RunningHttpService final : public HttpService {
   std::vector<LogRecord> StartRecords() const override {
     std::vector<LogRecord> records = {{.message = "serves HTTP on " + url_,
                                        .fields = {{"event", "http_listening"}, {"url", url_}}}};
+    if (has_unchecked_users_) records.push_back(net::LocalUsers::Unchecked(url_));
     if (!exposed_) return records;
     records.push_back(
         {.level = LogRecord::Level::kWarning,
@@ -109,6 +117,7 @@ class RunningHttpService final : public HttpService {
 
   std::string url_;
   bool exposed_ = false;
+  bool has_unchecked_users_ = false;
   std::shared_ptr<MetricSink> metrics_;
   std::unique_ptr<net::TlsWatch> watch_;
   std::unique_ptr<Routes> routes_;

@@ -9,6 +9,9 @@
 namespace tenure::monitoring {
 namespace {
 
+// A rule for this prefix of names lets a client read the metrics.
+constexpr char kMetricsPrefix[] = "/metrics";
+
 absl::Status NoMember() {
   return absl::UnavailableError(
       "only a member has the page and checks rules, and none runs in this process now");
@@ -59,7 +62,7 @@ void Routes::Serve(HttpRequest request, HttpServer::Load load, HttpServer::Respo
   PageRequest page = {std::move(request.path), std::move(request.query), *who};
   // The page checks the rules for its data. But its files also need a known client.
   if (!who->names.empty()) return ServePage(std::move(page), std::move(respond));
-  CheckRules(*who, /*all_names=*/false,
+  CheckRules(*who, /*for_metrics=*/false,
              [this, page = std::move(page),
               respond = std::move(respond)](const absl::Status& allowed) mutable {
                if (!allowed.ok()) return Refuse(std::move(respond), allowed);
@@ -75,6 +78,9 @@ absl::Status Routes::CheckPlainText(const HttpRequest& request) const {
     return absl::PermissionDeniedError(
         "without a certificate, the page answers only on a loopback address: connect through a "
         "tunnel (docs/operate/metrics.md)");
+  }
+  if (!is_public && options_.local_users != nullptr) {
+    if (absl::Status user = options_.local_users->Check(request.socket); !user.ok()) return user;
   }
   // DNS rebinding: a web site can point its own name at loopback, and read the answers. The browser
   // then sends that name as Host. A script cannot set Via
@@ -110,16 +116,16 @@ absl::StatusOr<ClientIdentity> Routes::Identify(const HttpRequest& request) cons
       "present a client certificate or a bearer token. In a browser, the token is the password");
 }
 
-// Checks that `who` has any rule, and if `all_names` one with the prefix "*". `done` runs inside
+// Checks that `who` has any rule, and if `for_metrics` one for kMetricsPrefix. `done` runs inside
 // this call or on the member's Loop.
-void Routes::CheckRules(const ClientIdentity& who, bool all_names, Checked done) const {
+void Routes::CheckRules(const ClientIdentity& who, bool for_metrics, Checked done) const {
   if (!options_.has_rules) return std::move(done)(absl::OkStatus());
   // The list can be kUnavailable before the rules are checked, if the member has stopped, or after
   // that, if it has no state. The status, which is read second, fails only in the first case.
   const auto list_denied = std::make_shared<bool>(false);
   const bool asked = options_.health->WithMember([&](Member& member) {
-    if (all_names) {
-      member.ReadLocally(ListSessions{.limit = 1}, who,
+    if (for_metrics) {
+      member.ReadLocally(ListLocks{.limit = 1, .prefix = kMetricsPrefix}, who,
                          [list_denied](const absl::StatusOr<Reply>& list) {
                            *list_denied = absl::IsPermissionDenied(list.status());
                          });
@@ -131,7 +137,8 @@ void Routes::CheckRules(const ClientIdentity& who, bool all_names, Checked done)
           if (by_token && absl::IsPermissionDenied(status.status()))
             return std::move(done)(absl::UnauthenticatedError("no rule has this token"));
           std::move(done)(status.ok() && *list_denied
-                              ? absl::PermissionDeniedError("this needs the role observe for *")
+                              ? absl::PermissionDeniedError(absl::StrCat(
+                                    "this needs the role observe for ", kMetricsPrefix))
                               : status.status());
         });
   });
@@ -152,11 +159,11 @@ void Routes::ServeReadiness(const HttpRequest& request, HttpServer::Load load,
   if (load == HttpServer::Load::kHigh) return ask(absl::UnavailableError("too many requests"));
   const absl::StatusOr<ClientIdentity> who = Identify(request);
   if (!who.ok()) return ask(who.status());
-  CheckRules(*who, /*all_names=*/false, std::move(ask));
+  CheckRules(*who, /*for_metrics=*/false, std::move(ask));
 }
 
 void Routes::ServeMetrics(const ClientIdentity& who, HttpServer::Respond respond) const {
-  CheckRules(who, /*all_names=*/true,
+  CheckRules(who, /*for_metrics=*/true,
              [this, respond = std::move(respond)](absl::Status allowed) mutable {
                if (!options_.metrics) {
                  allowed.Update(absl::UnimplementedError(

@@ -12,11 +12,12 @@
 #include "monitoring/health/health.h"
 #include "monitoring/http/http_server.h"
 #include "tenure/transport.h"
+#include "transport/net/local_users.h"
 #include "transport/tls/tls.h"
 
 namespace tenure::monitoring {
 
-// Thread-safe.
+// Used on the server's thread, and on the member's Loop.
 class Routes {
  public:
   struct Options {
@@ -28,6 +29,8 @@ class Routes {
     std::string host = {};  // as --http names it
     bool listens_on_loopback = false;
     bool page_is_public = false;  // plain text gets the page on every address
+    // Who gets the page in plain text. Null: everybody. Only the server's thread uses it.
+    std::shared_ptr<const net::LocalUsers> local_users = {};
     // Returns the metrics in Prometheus' text format. Null: this build has none.
     std::function<std::string()> metrics = {};
   };
@@ -42,7 +45,7 @@ class Routes {
 
   absl::Status CheckPlainText(const HttpRequest& request) const;
   absl::StatusOr<ClientIdentity> Identify(const HttpRequest& request) const;
-  void CheckRules(const ClientIdentity& who, bool all_names, Checked done) const;
+  void CheckRules(const ClientIdentity& who, bool for_metrics, Checked done) const;
   void ServeReadiness(const HttpRequest& request, HttpServer::Load load,
                       HttpServer::Respond respond) const;
   void ServeMetrics(const ClientIdentity& who, HttpServer::Respond respond) const;

@@ -59,6 +59,7 @@ constexpr KindNames kKindNames[] = {
     {ConditionKind::kAwaitsOrder, "awaits_order", "A deployment hangs"},
     {ConditionKind::kAddressTaken, "address_taken", "A deployment hangs"},
     {ConditionKind::kLinkMissing, "link_missing", "A deployment hangs"},
+    {ConditionKind::kSecretChanging, "secret_changing", ""},
 };
 static_assert(std::size(kKindNames) == std::to_underlying(kLastConditionKind) + 1);
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <ranges>
 #include <string>
 
 #include "absl/status/status.h"
@@ -679,6 +680,20 @@ Condition PlainText(Text member, Text address, bool has_tls_files) {
 
 Condition TlsFiles(Text member, Text fault) {
   return {Kind::kTlsFiles, member, {}, StrCat(Who(member), fault)};
+}
+
+Condition SecretChanging(Text member, std::size_t secrets, Names behind) {
+  constexpr std::size_t kNamedMax = 5;
+  const std::string from = absl::StrJoin(behind | std::views::take(kNamedMax), ", ");
+  return {Kind::kSecretChanging,
+          member,
+          {},
+          StrCat(Who(member), "has ", secrets, " secrets, and ", behind.size(),
+                 behind.size() == 1 ? " connection uses" : " connections use",
+                 " another one than the first",
+                 behind.empty() ? ""
+                                : StrCat(": copy secret_file to ", from,
+                                         behind.size() > kNamedMax ? " and more" : ""))};
 }
 
 Condition OfOwnTransport(Text member, Text warning) {

@@ -138,6 +138,8 @@ Condition RulesDoubtful(Text self, Text fault);
 Condition RulesDiffer(Text self, Names peers);
 Condition PlainText(Text member, Text address, bool has_tls_files);
 Condition TlsFiles(Text member, Text fault);
+// `behind` has the remote address of each connection that uses another secret than the first.
+Condition SecretChanging(Text member, std::size_t secrets, Names behind);
 Condition OfOwnTransport(Text member, Text warning);
 
 // ---- Clients

@@ -263,6 +263,7 @@ void Acceptor::Accepted(int fd) {
   connection->socket_ = fd;
   connection->undetected_ = limits_.expects_tls;
   connection->remote_ = RemoteOf(fd);
+  if (local_users_ != nullptr) connection->user_refusal_ = local_users_->Check(fd);
   connection->no_hello_since_ = ReadMonotonicClocks();
   {
     std::lock_guard<std::mutex> lock(mutex_);

@@ -16,6 +16,8 @@
 #include <string>
 #include <thread>
 #include <unordered_map>
+#include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -26,6 +28,7 @@
 #include "transport/net/connection.h"
 #include "transport/net/handshake_queue.h"
 #include "transport/net/listening_socket.h"
+#include "transport/net/local_users.h"
 #include "transport/net/scan_schedule.h"
 
 namespace tenure::net {
@@ -71,6 +74,13 @@ class Acceptor {
   // on open files was reached.
   std::uint64_t turned_away() const { return turned_away_.load(std::memory_order_relaxed); }
 
+  // Makes Connection::user_refusal() admit only this process's user, root and `further`. False if
+  // the kernel cannot tell. Call it before Start.
+  bool CheckLocalUsers(std::vector<uid_t> further) {
+    local_users_ = LocalUsers::Open(listening_.descriptor(), std::move(further));
+    return local_users_ != nullptr;
+  }
+
   // Starts to accept. kResourceExhausted: the process may start no more threads.
   absl::Status Start();
   // Stops accepting, closes all connections, and ends the thread. May be called twice.
@@ -107,7 +117,8 @@ class Acceptor {
   const OnAccepted on_accepted_;
   const OnRefused on_refused_;
   ListeningSocket listening_;
-  int wake_ = -1;              // an eventfd that Stop writes to
+  std::unique_ptr<LocalUsers> local_users_;  // null: all are admitted
+  int wake_ = -1;                            // an eventfd that Stop writes to
   int undetected_epoll_ = -1;  // an epoll set of the sockets whose protocol is not known yet
   // An edge-triggered epoll set of all duplicates, and of `changed_`.
   Descriptor activity_;

@@ -10,6 +10,7 @@
 #include <memory>
 #include <string>
 
+#include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "base/descriptor.h"
 #include "base/require.h"
@@ -72,6 +73,8 @@ class Connection {
   bool tls() const { return tls_.load(std::memory_order_relaxed); }
   // The remote IP address and port, separated by a space.
   const std::string& remote() const { return remote_; }
+  // Why the user at the other end is not admitted (local_users.h), or OK.
+  const absl::Status& user_refusal() const { return user_refusal_; }
   // The most room that the member has had since it accepted this connection.
   Room room() const { return room_.load(std::memory_order_relaxed); }
 
@@ -97,7 +100,8 @@ class Connection {
   std::atomic<bool> peer_{false};
   std::atomic<bool> tls_{false};
   std::atomic<Room> room_{Room::kForAll};
-  std::string remote_;                         // from RemoteOf() in peer_name.h
+  std::string remote_;  // from RemoteOf() in peer_name.h
+  absl::Status user_refusal_;
   std::shared_ptr<const Descriptor> changed_;  // an eventfd that asks the acceptor for a scan
 
   // ---- Used by the acceptor's thread only

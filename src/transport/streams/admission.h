@@ -6,6 +6,7 @@
 #include <string>
 #include <unordered_map>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -34,10 +35,12 @@ class Admission {
   // authority. The streams end with kUnavailable, because the other side may have a new certificate
   // for its next connection.
   void CloseExpiredOrRevoked();
+  // The remote addresses of the streams whose certificates `authority` has not issued, sorted.
+  std::vector<std::string> CertifiedByOthersThan(const X509* authority) const;
 
  private:
   absl::Status CheckClient(ServerStream& stream, ClientIdentity* client);
-  absl::Status CheckPlainText() const;
+  absl::Status CheckPlainText(const ServerStream& stream) const;
   absl::Status Report(const ServerStream& stream, absl::string_view role, absl::Status verdict);
 
   const std::shared_ptr<const Tls> tls_;

@@ -45,6 +45,7 @@ class ServerStream : public Stream {
   Room room() const { return connection_->room(); }
   bool tls() const { return connection_->tls(); }
   const std::string& remote() const { return connection_->remote(); }
+  const absl::Status& user_refusal() const { return connection_->user_refusal(); }
   // Records that the other side has sent a valid hello, so that the acceptor keeps the connection
   // open. `as_peer`: the other side is a member, not a client.
   void NoteHello(bool as_peer);

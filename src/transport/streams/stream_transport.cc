@@ -8,12 +8,14 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/loopback.h"
 #include "base/require.h"
 #include "base/tls_settings.h"
 #include "protocol/conditions/lists.h"
 #include "protocol/conditions/texts.h"
 #include "protocol/refusals.h"
 #include "tenure/wire.h"
+#include "transport/net/local_users.h"
 #include "transport/net/resolver.h"
 #include "transport/streams/client_stream.h"
 #include "transport/streams/transport_options.h"
@@ -70,7 +72,8 @@ absl::Status StreamTransport::Start(const Identity& self, TransportSink* sink) {
   if (absl::Status valid = CheckTimeouts(options_); !valid.ok()) return valid;
   if (!tls_.ok()) return tls_.status();
   if (*tls_ != nullptr) {
-    if (absl::Status own = (*tls_)->BeginAs(self.id.name); !own.ok()) return own;
+    if (absl::Status own = (*tls_)->BeginAs(self.id.name, HostOf(self.address)); !own.ok())
+      return own;
     absl::StatusOr<std::unique_ptr<TlsWatch>> watch = TlsWatch::Start(*tls_);
     if (!watch.ok()) return watch.status();
     tls_watch_ = *std::move(watch);
@@ -88,11 +91,16 @@ absl::Status StreamTransport::Start(const Identity& self, TransportSink* sink) {
       },
       [this](const std::string& remote, const absl::Status& why) { OnRefused(remote, why); });
   if (!acceptor.ok()) return acceptor.status();
-  if (!(*acceptor)->loopback()) {
-    absl::Status safe = CheckBeyondLoopback(TlsFilesOf(options_), (*acceptor)->bound_address());
-    if (!safe.ok()) return safe;
-  }
+  const TlsFiles files = TlsFilesOf(options_);
+  absl::Status safe = (*acceptor)->loopback()
+                          ? CheckListed(files, self.listed)
+                          : CheckBeyondLoopback(files, (*acceptor)->bound_address());
+  const absl::StatusOr<std::vector<uid_t>> users = IdsOfUsers(options_.local_users);
+  safe.Update(users.status());
+  if (!safe.ok()) return safe;
   acceptor_ = *std::move(acceptor);
+  const bool has_unchecked_users =
+      !files.UsesTls() && !files.required.is_set() && !acceptor_->CheckLocalUsers(*users);
   loop_->RunOnLoop([&] {
     self_ = self;
     sink_ = sink;
@@ -102,13 +110,14 @@ absl::Status StreamTransport::Start(const Identity& self, TransportSink* sink) {
     if (self.address != acceptor_->bound_address() || !IsIpAddress(HostOf(self.address)))
       own_address_.emplace(loop_, self, link_options_.stream, sink);
     if (*tls_ != nullptr) WatchCertificates();
-    if (link_options_.require_tls || acceptor_->loopback()) return;
-    plain_address_ = acceptor_->bound_address();
+    if (has_unchecked_users) sink_->OnLog(LocalUsers::Unchecked(acceptor_->bound_address()));
+    if (link_options_.require_tls || (acceptor_->loopback() && IsLoopback(self.address))) return;
+    plain_address_ = acceptor_->loopback() ? self.address : acceptor_->bound_address();
     sink_->OnLog(
         {.level = LogRecord::Level::kWarning,
          .message =
              conditions::PlainText(conditions::kInOwnLog, plain_address_, *tls_ != nullptr).message,
-         .fields = {{"event", "plain_text"}, {"address", acceptor_->bound_address()}}});
+         .fields = {{"event", "plain_text"}, {"address", plain_address_}}});
   });
   absl::Status started = acceptor_->Start();
   // Stops using the sink, because the caller may destroy it after a failed Start.
@@ -147,6 +156,13 @@ std::vector<Condition> StreamTransport::WarningsAbout(const std::string& member)
     all.push_back(conditions::PlainText(member, plain_address_, *tls_ != nullptr));
   const std::string fault = tls_watch_ == nullptr ? "" : tls_watch_->Warning();
   if (!fault.empty()) all.push_back(conditions::TlsFiles(member, fault));
+  if (admission_.has_value() && !options_.secret_file.empty()) {
+    const std::shared_ptr<const TlsContent> content = (*tls_)->content();
+    if (const Chain& secrets = content->trust.authorities(); secrets.size() > 1) {
+      all.push_back(conditions::SecretChanging(
+          member, secrets.size(), admission_->CertifiedByOthersThan(secrets.front().get())));
+    }
+  }
   return all;
 }
 

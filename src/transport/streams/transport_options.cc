@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "base/loopback.h"
 #include "transport/net/resolver.h"
 
 namespace tenure::net {
@@ -20,6 +21,16 @@ constexpr std::size_t kFrameMarginBytes = 64 << 10;
 std::string HostName() {
   char name[256] = {};
   return gethostname(name, sizeof(name) - 1) == 0 ? name : "";
+}
+
+absl::Status NeedsSecret(const TlsFiles& files, absl::string_view member) {
+  if (files.UsesTls() || files.required.is_set()) return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrCat(
+      member,
+      ", beyond loopback, needs a secret or certificates. Make a secret with `(umask 077; openssl "
+      "rand -hex 32 >tenure.secret)`, and give that file to all members and clients as secret_file "
+      "(--secret-file, TENURE_SECRET_FILE). If a service mesh protects the port, set require_tls "
+      "to false (docs/operate/security.md)"));
 }
 
 }  // namespace
@@ -42,13 +53,13 @@ std::string AddressToBind(const std::string& address, const std::string& listen)
 }
 
 absl::Status CheckBeyondLoopback(const TlsFiles& files, const std::string& bound) {
-  if (files.UsesTls() || files.required.is_set()) return absl::OkStatus();
-  return absl::InvalidArgumentError(absl::StrCat(
-      "a member that listens on ", bound,
-      ", beyond loopback, needs a secret or certificates. Make a secret with `openssl rand -hex 32 "
-      "> tenure.secret`, and give that file to all members and clients as secret_file "
-      "(--secret-file, TENURE_SECRET_FILE). If a service mesh protects the port, set require_tls "
-      "to false (docs/operate/security.md)"));
+  return NeedsSecret(files, absl::StrCat("a member that listens on ", bound));
+}
+
+absl::Status CheckListed(const TlsFiles& files, const std::vector<std::string>& listed) {
+  const auto outer = std::ranges::find_if_not(listed, IsLoopback);
+  if (outer == listed.end()) return absl::OkStatus();
+  return NeedsSecret(files, absl::StrCat("a member whose list has the address ", *outer));
 }
 
 PeerLink::Options PeerLinkOptionsOf(const TransportOptions& options, std::shared_ptr<Tls> tls) {

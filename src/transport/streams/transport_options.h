@@ -4,6 +4,7 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "base/tls_settings.h"
@@ -23,6 +24,8 @@ std::string AddressToBind(const std::string& address, const std::string& listen)
 // Call it for a member whose address `bound` is no loopback address. kInvalidArgument if the member
 // would accept plain text there, although nobody has allowed that.
 absl::Status CheckBeyondLoopback(const TlsFiles& files, const std::string& bound);
+// The same for the addresses in a member's list, where a proxy may lead to a port on loopback.
+absl::Status CheckListed(const TlsFiles& files, const std::vector<std::string>& listed);
 
 // `tls` is null for plain text.
 PeerLink::Options PeerLinkOptionsOf(const TransportOptions& options, std::shared_ptr<Tls> tls);

@@ -17,6 +17,7 @@
 #include "../net/handshake_queue.cc"
 #include "../net/host_lookup.cc"
 #include "../net/listening_socket.cc"
+#include "../net/local_users.cc"
 #include "../net/own_stack.cc"
 #include "../net/peer_name.cc"
 #include "../net/resolver.cc"

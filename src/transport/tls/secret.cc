@@ -15,10 +15,13 @@
 #include "absl/status/status.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/types/span.h"
+#include "base/host_port.h"
+#include "base/require.h"
 #include "base/text.h"
 #include "transport/tls/pem.h"
 
@@ -28,7 +31,8 @@ namespace {
 constexpr char kCurve[] = "P-256";
 constexpr char kOrganizationOfSecrets[] = "Tenure secret";
 constexpr char kHowToMakeSecret[] =
-    "copy the cluster's file, or make a new cluster's with `openssl rand -hex 32`";
+    "copy the cluster's file, or make a new cluster's with `(umask 077; openssl rand -hex 32 "
+    ">FILE)`";
 
 using Name = Owned<X509_NAME, X509_NAME_free>;
 using Number = Owned<BIGNUM, BN_clear_free>;
@@ -153,6 +157,18 @@ std::shared_ptr<X509> DraftCertificate(const X509_NAME* subject, EVP_PKEY* key,
   return draft;
 }
 
+// Continues a list of alternative names. Empty for a host that is neither an address nor a name, as
+// with an IPv6 interface.
+std::string FurtherNameFor(const std::string& host) {
+  const Owned<ASN1_OCTET_STRING, ASN1_OCTET_STRING_free> address(a2i_IPADDRESS(host.c_str()));
+  if (address != nullptr) return ",IP:" + host;
+  const auto is_in_name = [](char c) {
+    return absl::ascii_isalnum(c) || absl::StrContains("-._", c);
+  };
+  const std::string name = TlsNameOf(host);
+  return !name.empty() && std::ranges::all_of(name, is_in_name) ? ",DNS:" + name : "";
+}
+
 bool SignCertificate(X509* draft, const X509_NAME* issuer, EVP_PKEY* key_of_issuer) {
   return draft != nullptr && X509_set_issuer_name(draft, issuer) == 1 &&
          X509_sign(draft, key_of_issuer, EVP_sha256()) > 0;
@@ -185,8 +201,9 @@ absl::StatusOr<std::vector<Secret>> SecretsIn(absl::string_view file) {
       return absl::InvalidArgumentError(
           absl::StrCat("has more than ", kSecretsMax, " secrets: delete those that are replaced"));
     }
-    OPENSSL_hexstr2buf_ex(secrets.emplace_back().data(), sizeof(Secret), nullptr, digits.c_str(),
-                          '\0');
+    Require(OPENSSL_hexstr2buf_ex(secrets.emplace_back().data(), sizeof(Secret), nullptr,
+                                  digits.c_str(), '\0') == 1,
+            "64 hexadecimal digits are 32 bytes");
   }
   if (secrets.empty())
     return absl::InvalidArgumentError(absl::StrCat("has no secret: ", kHowToMakeSecret));
@@ -216,10 +233,12 @@ absl::StatusOr<SecretAuthority> SecretAuthority::Derive(const Secret& secret) {
   return authority;
 }
 
-absl::StatusOr<KeyPair> SecretAuthority::Issue(const std::string& member) const {
+absl::StatusOr<KeyPair> SecretAuthority::Issue(const std::string& member,
+                                               const std::string& host) const {
   std::vector<Extension> extensions = {
       {NID_ext_key_usage, member.empty() ? "clientAuth" : "serverAuth,clientAuth"}};
-  if (!member.empty()) extensions.push_back({NID_subject_alt_name, "DNS:" + member});
+  if (!member.empty())
+    extensions.push_back({NID_subject_alt_name, "DNS:" + member + FurtherNameFor(host)});
   const Name subject = DistinguishedName("Tenure", member.empty() ? "client" : "member");
   const std::shared_ptr<EVP_PKEY> key(EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", kCurve),
                                       EVP_PKEY_free);

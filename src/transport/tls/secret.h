@@ -55,8 +55,10 @@ class SecretAuthority {
   const std::shared_ptr<X509>& certificate() const { return certificate_; }
 
   // Makes a fresh key, and a certificate that never expires. `member` is NAME.DOMAIN. If it is
-  // empty, the certificate is a client's, and has no name.
-  absl::StatusOr<KeyPair> Issue(const std::string& member) const;
+  // empty, the certificate is a client's, and has no name. No process checks `host`, which is the
+  // member's listed one. But gRPC logs an error if a caller names a host that the certificate lacks
+  // (ssl_server_handshaker_factory_servername_callback in ssl_transport_security.cc).
+  absl::StatusOr<KeyPair> Issue(const std::string& member, const std::string& host = "") const;
 
  private:
   SecretAuthority() = default;

@@ -31,11 +31,12 @@ absl::StatusOr<std::shared_ptr<Tls>> Tls::Load(const TlsFiles& files) {
   return tls;
 }
 
-absl::Status Tls::BeginAs(const std::string& member) {
+absl::Status Tls::BeginAs(const std::string& member, const std::string& host) {
   if (!files_.secret.empty()) {
-    checked_.RenewAs(member + kDomainOfSecrets);
+    domain_ = kDomainOfSecrets;
+    checked_.RenewAs(member + domain_, host);
     Refresh();
-    if (DnsNames(content()->own.chain.front().get()).empty()) return fault();
+    return DnsNames(content()->own.chain.front().get()).empty() ? fault() : BeginServer();
   }
   const std::shared_ptr<const TlsContent> content = checked_.content();
   const Chain& own = content->own.chain;

@@ -37,14 +37,15 @@ class Tls {
   // client, each new connection calls it (TlsDial).
   void Refresh() const { checked_.Refresh().IgnoreError(); }
   std::set<std::string> DrainReplaced() { return checked_.DrainReplaced(); }
+  bool DrainReplacedAllSecrets() { return checked_.DrainReplacedAllSecrets(); }
   // An error if one of the files is currently unusable, wholly or in part; it names the file and
   // the cause. OK otherwise.
   absl::Status fault() const { return checked_.content()->fault; }
 
   // Call once in a member, before its first connection. Derives the cluster's DOMAIN from the DNS
   // name "`member`.DOMAIN" in this process's certificate. kInvalidArgument: the certificate is not
-  // valid for this member.
-  absl::Status BeginAs(const std::string& member);
+  // valid for this member. With a secret, it issues that certificate, also for the listed `host`.
+  absl::Status BeginAs(const std::string& member, const std::string& host = "");
   // The same for a server that dials no member, and whose certificate may have any name.
   absl::Status BeginServer();
   // What an operator must do about a member's certificate or its revocation lists, such as "needs a

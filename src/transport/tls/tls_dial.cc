@@ -22,7 +22,9 @@ constexpr std::pair<const char*, const char*> kRefusals[] = {
     {"alert protocol version", kNoTls13},
     {"unsupported protocol", kNoTls13},
     {"no protocols available", "needs TLS 1.3, which this machine's openssl.cnf turns off"},
-    {"alert handshake failure", "refuses the handshake; perhaps it does not offer TLS 1.3"},
+    {"alert handshake failure",
+     "refuses the handshake; perhaps it does not offer TLS 1.3, or a group that openssl.cnf "
+     "allows"},
     {"alert certificate required", "asks for a certificate: give tls_cert and tls_key"},
     {"alert unknown ca", "does not trust the authority of tls_cert"},
     {"alert certificate expired", "refuses tls_cert as expired"},
@@ -41,6 +43,7 @@ TlsDial::TlsDial(std::shared_ptr<const Tls> tls, const std::string& host, const 
                     .server = true},
       recheck_at_(ReadMonotonicClocks() + kBetweenRechecks) {
   if (!tls_->is_member_) tls_->Refresh();
+  own_ = tls_->content()->own.chain;
 }
 
 absl::Status TlsDial::Verify(const Chain& presented) {
@@ -84,7 +87,10 @@ absl::Status TlsDial::Recheck(Instant now) {
   recheck_at_ = now + kBetweenRechecks;
   const Chain server = server_;
   lock.unlock();
-  if (!tls_->is_member_ && !tls_->files_.crl.empty()) tls_->Refresh();
+  const bool has_secret = !tls_->files_.secret.empty();
+  if (!tls_->is_member_ && (has_secret || !tls_->files_.crl.empty())) tls_->Refresh();
+  if (has_secret && tls_->content()->own.chain != own_)
+    return absl::UnavailableError("connects anew, because secret_file has a new first line");
   const absl::Status current = tls_->Recheck(server);
   return current.ok() ? current : absl::UnavailableError(current.message());
 }

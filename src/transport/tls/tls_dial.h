@@ -38,12 +38,14 @@ class TlsDial {
 
   // Call regularly while the connection is open. Checks at most once a second. kUnavailable: the
   // server's certificate has expired, was revoked, or lost its trusted authority, so connect again.
-  // A client with revocation lists reads its files again here.
+  // The same goes if this process now signs with another secret. A client with a secret or with
+  // revocation lists reads its files again here.
   absl::Status Recheck(Instant now);
 
  private:
   const std::shared_ptr<const Tls> tls_;
   const Requirements requirements_;
+  Chain own_;  // this process's certificate at the start
 
   mutable std::mutex mutex_;
   absl::Status verdict_;

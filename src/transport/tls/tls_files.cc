@@ -76,9 +76,15 @@ std::set<std::string> CheckedFiles::DrainReplaced() {
   return std::exchange(replaced_, {});
 }
 
-void CheckedFiles::RenewAs(std::string member) {
+void CheckedFiles::RenewAs(std::string member, std::string host) {
   const std::lock_guard lock(mutex_);
   member_ = std::move(member);
+  host_ = std::move(host);
+}
+
+std::string CheckedFiles::host() const {
+  const std::lock_guard lock(mutex_);
+  return host_;
 }
 
 std::string CheckedFiles::member() const {
@@ -165,6 +171,9 @@ absl::Status CheckedFiles::LoadSecrets(const MutexLock& refreshing, TlsContent* 
       refreshing, "secret_file", files_.secret,
       [this](absl::string_view bytes) { return AuthoritiesIn(bytes); },
       [&](const std::vector<std::shared_ptr<SecretAuthority>>& secrets) {
+        const auto kept = std::ranges::find_first_of(
+            secrets_, secrets, {}, &SecretAuthority::secret, &SecretAuthority::secret);
+        if (!secrets_.empty() && kept == secrets_.end()) replaced_all_secrets_ = true;
         secrets_ = secrets;
         Chain authorities;
         for (const auto& each : secrets) authorities.push_back(each->certificate());
@@ -196,7 +205,7 @@ absl::Status CheckedFiles::IssueOwn(const MutexLock& refreshing, TlsContent* nex
   const SecretAuthority& signer = *secrets_.front();
   const std::pair<Secret, std::string> wanted(signer.secret(), member());
   if (issued_ == wanted) return absl::OkStatus();
-  absl::StatusOr<KeyPair> own = signer.Issue(wanted.second);
+  absl::StatusOr<KeyPair> own = signer.Issue(wanted.second, host());
   if (!own.ok()) return own.status();
   if (copy_ >= 0 && !WriteCopy(refreshing, own->pem)) {
     return absl::InvalidArgumentError(

@@ -9,6 +9,7 @@
 #include <openssl/evp.h>
 #include <openssl/x509.h>
 
+#include <atomic>
 #include <functional>
 #include <map>
 #include <memory>
@@ -61,10 +62,13 @@ class CheckedFiles {
   // Returns the options (such as "tls_ca") whose files have new, usable content since the previous
   // call of this method.
   std::set<std::string> DrainReplaced();
+  // Whether, since the previous call, a new secret_file has shared no secret with the one before.
+  bool DrainReplacedAllSecrets() { return replaced_all_secrets_.exchange(false); }
 
   // From now on, Refresh checks a replacement for this process's certificate against the name
-  // `member`, such as "n1.DOMAIN". With a secret, it issues the certificate for that name.
-  void RenewAs(std::string member);
+  // `member`, such as "n1.DOMAIN". With a secret, it issues the certificate for that name, and for
+  // `host`.
+  void RenewAs(std::string member, std::string host = "");
   // Verifies this process's chain `own` as another member with this `trust` would, and returns the
   // verified chain. In a client (no RenewAs), returns `own` unchecked.
   absl::StatusOr<Chain> VerifyOwn(const Trust& trust, const Chain& own) const;
@@ -97,6 +101,7 @@ class CheckedFiles {
   absl::StatusOr<KeyPair> Pair(Chain chain, const std::string& key_bytes) const;
   absl::Status CheckRenewal(const TlsContent& content, const KeyPair& pair) const;
   std::string member() const;
+  std::string host() const;
   bool WriteCopy(const MutexLock& refreshing, const std::string& pem);
 
   const TlsFiles files_;
@@ -116,6 +121,8 @@ class CheckedFiles {
   std::shared_ptr<const TlsContent> content_ = std::make_shared<TlsContent>();
   std::set<std::string> replaced_;
   std::string member_;
+  std::string host_;
+  std::atomic<bool> replaced_all_secrets_ = false;
 };
 
 }  // namespace tenure::net

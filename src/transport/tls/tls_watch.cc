@@ -63,6 +63,13 @@ class TlsWatch::State {
     }
     for (const std::string& option : tls_->DrainReplaced())
       Note(Level::kInfo, "uses a new " + option, {{"event", "tls_renewed"}, {"option", option}});
+    if (tls_->DrainReplacedAllSecrets()) {
+      Note(Level::kWarning,
+           "the new secret_file shares no line with the earlier one, so each process that lacks it "
+           "loses its connection: keep the old line until all have the new one "
+           "(docs/operate/security.md, Change the secret)",
+           {{"event", "secret_replaced"}});
+    }
     if (warning != warning_ && !warning.empty())
       Note(Level::kWarning, warning, {{"event", "tls_warning"}});
     fault_ = fault;

@@ -35,7 +35,8 @@ ORDERS = [
 # The listed host, further flags, and whether a client in plain text is served. A text is why the member does not start.
 PLAIN_TEXT = [
     ('127.0.0.1', '', True),
-    ('alias-of-loopback', '', True),
+    ('alias-of-loopback', '', 'umask 077'),
+    (OUTSIDE, '--listen=127.0.0.1:{port}', 'whose list has the address'),
     ('127.0.0.1', SECRET, False),
     ('127.0.0.1', CERTIFICATE, False),
     ('127.0.0.1', '--require-tls', 'TLS is required'),
