@@ -25,5 +25,5 @@ for client in "${clients[@]}"; do make_secret "$client" "$client"; done
 
 [ -e "$directory/rules" ] || cat >"$directory/rules" <<END
 certificate $name-0.$domain use,break,operate *  # the pods and their Jobs
-certificate monitor.$domain observe /metrics
+certificate monitor.$domain observe __tenure/metrics
 END

@@ -26,11 +26,12 @@ namespace {
 
 // What a name has in common with those of etcd and Consul: "data" for "data-dir".
 std::string StemOf(absl::string_view name) {
-  const std::string letters = absl::StrReplaceAll(name, {{"-", ""}, {"ssl", "tls"}});
+  const std::string letters =
+      absl::StrReplaceAll(name, {{"-", ""}, {"ssl", "tls"}, {"certificate", "cert"}});
   absl::string_view stem = letters;
   for (const char* const prefix : {"initial", "tls", "trusted"}) absl::ConsumePrefix(&stem, prefix);
   for (const char* const suffix :
-       {"dir", "directory", "path", "file", "addr", "address", "url", "urls"})
+       {"dir", "directory", "folder", "path", "file", "addr", "address", "url", "urls"})
     absl::ConsumeSuffix(&stem, suffix);
   return std::string(stem == "cacert" ? "ca" : stem);
 }
@@ -46,10 +47,11 @@ bool HasWordsOf(absl::string_view given, absl::string_view setting) {
 bool NearlyNames(absl::string_view given, absl::string_view setting) {
   constexpr std::size_t kComparedBytesMax = 64;
   if (given.size() > kComparedBytesMax) return false;
-  return StemOf(given) == StemOf(setting) || HasWordsOf(given, setting) ||
-         EditDistance(given, setting) <= (setting.size() < 4   ? 0
-                                          : setting.size() < 7 ? 1
-                                                               : 2);
+  const auto is_misspelt = [](absl::string_view text, absl::string_view right) {
+    return EditDistance(text, right) <= (right.size() < 4 ? 0 : right.size() < 7 ? 1 : 2);
+  };
+  return is_misspelt(given, setting) || is_misspelt(StemOf(given), StemOf(setting)) ||
+         HasWordsOf(given, setting);
 }
 
 // Kubernetes sets such variables for each Service, as TENURE_TLS_PORT for one named tenure-tls
@@ -124,23 +126,24 @@ std::vector<std::string> WarningsOfVariables(std::vector<std::string> more) {
 }
 
 absl::Status CheckVariablesOfMember(ReplicaOptions options, const Values& given,
-                                    std::vector<std::string> more) {
+                                    std::vector<std::string> more,
+                                    std::vector<std::string> protective) {
   InheritTlsFiles(options.member, TlsFilesOf(options.transport));
   ReplicaOptions defaults;
   const std::vector<Setting> chosen = MemberSettings(options);
   const std::vector<Setting> unchosen = MemberSettings(defaults);
+  for (const auto& [setting, by_default] : std::views::zip(chosen, unchosen)) {
+    if (setting.protects && setting.field.print() == by_default.field.print())
+      protective.push_back(setting.name);
+  }
   for (const NearMiss& miss : NearMisses(std::move(more))) {
-    if (miss.is_empty || given.contains(miss.setting)) continue;
-    for (const auto& [setting, by_default] : std::views::zip(chosen, unchosen)) {
-      if (setting.name != miss.setting || !setting.protects ||
-          setting.field.print() != by_default.field.print()) {
-        continue;
-      }
-      return absl::InvalidArgumentError(
-          absl::StrCat("the variable ", Shown(miss.variable),
-                       " has no effect, so this member would run without ", setting.name,
-                       ": rename it to ", VariableOf(setting.name), ", or unset it"));
+    if (miss.is_empty || given.contains(miss.setting) ||
+        !std::ranges::contains(protective, miss.setting)) {
+      continue;
     }
+    return absl::InvalidArgumentError(absl::StrCat(
+        "the variable ", Shown(miss.variable), " has no effect, so this member would run without ",
+        miss.setting, ": rename it to ", VariableOf(miss.setting), ", or unset it"));
   }
   return absl::OkStatus();
 }

@@ -31,9 +31,11 @@ std::vector<std::string> WarningsOfReplicaVariables(absl::string_view cluster,
                                                     bool has_http = false);
 
 // kInvalidArgument if one of the variables of WarningsOfVariables is nearly that of a setting which
-// protects data or access, and neither `options` nor `given` has that setting.
+// protects data or access, and neither `options` nor `given` has that setting. `protective`:
+// those of `more` that protect.
 absl::Status CheckVariablesOfMember(ReplicaOptions options, const Values& given,
-                                    std::vector<std::string> more = {});
+                                    std::vector<std::string> more = {},
+                                    std::vector<std::string> protective = {});
 
 // Overrides `options` with the variables that are set. kInvalidArgument names the variable, and
 // says what to write.

@@ -28,7 +28,7 @@ class BackupFileTest : public BackupFixture {
   std::string Resealed(std::size_t at, char byte) const {
     std::string content = good_.substr(0, good_.size() - kChecksumBytes);
     content[at] = byte;
-    Checksum checksum;
+    Sha256 checksum;
     checksum.Add(content);
     return content + checksum.Finish();
   }

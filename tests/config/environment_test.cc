@@ -55,7 +55,8 @@ TEST(Environment, MemberRefusesANearMissOnlyOfAProtectiveSettingThatNothingElseG
   };
   for (const char* const near :
        {"TENURE_DATA_DIR", "TENURE_PERMISSIONS_FILE", "TENURE_SECRET", "TENURE_TLS_CRL_FILE",
-        "TENURE_REQUIRE_SSL", "TENURE_EXISTING_CLUSTR"}) {
+        "TENURE_REQUIRE_SSL", "TENURE_PERMISSION_FILE", "TENURE_DATA_FOLDER",
+        "TENURE_TLS_CERTIFICATE", "TENURE_EXISTING_CLUSTR"}) {
     EXPECT_THAT(refusal(near), ::testing::HasSubstr(near));
   }
   // Kubernetes sets the first four, for Services named tenure-tls and tenure-data.

@@ -44,6 +44,39 @@ class Programs(OnMemory):
         reply = await call_asgi(self.app(connect, completes=False), '/refunds', root='/api/payments')
         self.assertEqual(reply.status, 201)
 
+    @needs('psycopg2')
+    def test_composed_and_joined_statements_count_as_uncommitted_writes(self):
+        run_in_new_process(f'''
+            import django, django.conf, psycopg2.extensions, psycopg2.sql, sys, tenure
+            given = psycopg2.extensions.parse_dsn({server.direct!r})
+            django.conf.settings.configure(DATABASES={{'default': {{
+                'ENGINE': 'django.db.backends.postgresql', 'NAME': given.pop('dbname'), 'OPTIONS': given}}}})
+            django.setup()
+            from django.db import connection, transaction
+            sql = sys.modules.get('psycopg.sql', psycopg2.sql)
+            connection.cursor().execute('CREATE TEMPORARY TABLE t (n int)')
+            for write in (sql.SQL('INSERT INTO {{}} VALUES (1)').format(sql.Identifier('t')),
+                          b'INSERT INTO t VALUES (1)', "SET LOCAL lock_timeout = '1s'; INSERT INTO t VALUES (1)"):
+                try:
+                    with transaction.atomic(), tenure.open('memory:').lock('a'):
+                        connection.cursor().execute(write)
+                except tenure.FailedPrecondition:
+                    continue
+                raise AssertionError(write)''')
+
+    async def test_handler_gets_the_unique_key_of_its_caller(self):
+        keys = []
+
+        async def handle(scope, receive, send):
+            keys.append(tenure.http.unique_key())
+            await send({'type': 'http.response.start', 'status': 201})
+            await send({'type': 'http.response.body'})
+        app = tenure.http.AsgiMiddleware(handle, self.c, caller=lambda _: 'alice', scope='s', admit_without_key=True)
+        for key in 'k', None, None:
+            await call_asgi(app, key=key)
+        self.assertEqual(keys[0], '039dedb642f56ddb5ec8cee1f304ff9f')
+        self.assertEqual(len(set(keys)), 3)
+
     @needs('wrapt')
     async def test_connection_can_be_in_a_tracers_proxy(self):
         from proxy import Proxy

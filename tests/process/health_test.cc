@@ -469,7 +469,7 @@ TEST_F(HttpsTest, RequiredTlsNeedsValidCertificateExceptForProbesWhichRevealNoNa
 TEST_F(HttpsTest, RulesDecideWhoReadsPageAndMetrics) {
   Write("rules", absl::StrCat("certificate all observe *\ncertificate some observe a/\ntoken ",
                               net::DigestOf("secret"), " observe *\ntoken ",
-                              net::DigestOf("scraper"), " observe /metrics\n"));
+                              net::DigestOf("scraper"), " observe __tenure/metrics\n"));
   Process member = ServeTls(2, {"--require-tls", "--permissions=" + Path("rules")});
   const std::string url = UrlOf(member);
   ASSERT_TRUE(Becomes(url + "/readyz?probe", "200 ", With({})));

@@ -185,6 +185,7 @@ class Process(OnCluster):
     def test_attempt_has_its_unique_key(self):
         key = self.c.idempotent('s').execute('k', '', lambda attempt: attempt.unique_key.encode())
         self.assertEqual(key, b'85e238288c85c3282f1ecb482daf3d8f')
+        self.assertEqual(key.decode(), tenure.unique_key('s', 'k'))
 
     def test_long_waits_are_explained_unless_another_holds_the_lock(self):
         with socket.socket() as closed, self.c.lock('taken'):

@@ -87,10 +87,13 @@ def without_autocommit():
 class DjangoCases(Watched):
     def test_block_inside_atomic_raises_only_if_a_write_is_left(self):
         for work in (write, lambda: write_in_savepoint(True), lambda: (write(), write_in_savepoint(False)),
-                     lambda: write('/* a\ncomment */ update t SET n = 2'),
-                     lambda: write('WITH x AS (SELECT 1) DELETE FROM t')):
+                     lambda: write('/* a\ncomment */ insert into t VALUES (2)'),
+                     lambda: write('WITH x AS (SELECT 1) -- all\nDELETE FROM t'),
+                     lambda: connection.cursor().execute('INSERT INTO t VALUES (1) RETURNING n').fetchall()):
             self.assertTrue(self.in_block(work, transaction.atomic))
-        for work in read, lambda: write_in_savepoint(False):
+        for work in (read, lambda: write_in_savepoint(False), lambda: write('UPDATE t SET n = 1 WHERE n < 0'),
+                     lambda: write("WITH x AS (SELECT '(delete me); UPDATE') SELECT * FROM x"),
+                     lambda: (write(), transaction.set_rollback(True))):
             self.assertFalse(self.in_block(work, transaction.atomic))
 
     def test_work_that_commits_inside_passes(self):
@@ -203,6 +206,14 @@ class SqlAlchemy(Watched, unittest.TestCase):
         self.check(False, [int, self.query], with_pending_changes)
         self.check(True, [self.change, lambda: (self.add(), self.query())], with_pending_changes)
 
+    def test_change_of_a_row_is_found_whichever_session_was_used_last(self):
+        @contextlib.contextmanager
+        def with_another_session():
+            with self.request(), sqlalchemy.orm.Session(self.engine) as other:
+                other.get(Row, 1)
+                yield
+        self.check(True, [self.change, lambda: (self.change(), self.session.flush())], with_another_session)
+
     def test_connection_without_a_session(self):
         @contextlib.contextmanager
         def connected(engine):
@@ -212,7 +223,8 @@ class SqlAlchemy(Watched, unittest.TestCase):
         def insert():
             self.core.execute(sqlalchemy.insert(Row).values(n=1))
         self.check(True, [insert], lambda: connected(self.engine))
-        self.check(False, [lambda: (insert(), self.core.commit())], lambda: connected(self.engine))
+        self.check(False, [lambda: (insert(), self.core.commit()), lambda: (insert(), self.core.connection.commit())],
+                   lambda: connected(self.engine))
         for engine in (new_engine(self, isolation_level='AUTOCOMMIT'),
                        self.engine.execution_options(isolation_level='AUTOCOMMIT')):
             self.check(False, [insert], lambda: connected(engine))

@@ -7,6 +7,7 @@
 #include "tenure/internal/toolchain.h"
 
 #include <optional>
+#include <string>
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
@@ -42,6 +43,13 @@ inline Response RunIdempotent(const Coordinator& coordinator, const Request& req
   if (std::optional<Response> refusal = internal::Screen(coordinator, request, options))
     return *std::move(refusal);
   return internal::Exchange(request, options).Run(coordinator, handler);
+}
+
+// The key that a handler passes on to another service, as Attempt::unique_key: a digest of the
+// scope, the caller and the key. Empty for a request without a key.
+inline std::string UniqueKey(const Request& request, const Options& options) {
+  const auto key = internal::KeyIn(request.key);
+  return key.empty() ? "" : tenure::UniqueKey(internal::ScopeOf(request, options), key);
 }
 
 // The form of RunIdempotent that does not block, and occupies no thread. `done` gets the response

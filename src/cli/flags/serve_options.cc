@@ -171,8 +171,8 @@ absl::StatusOr<ServeFlags> ResolveServeFlags(config::Values command_line) {
   const std::vector<config::Setting> settings = ServeSettings(options);
   if (absl::Status added = AddLowerSources(settings, values); !added.ok()) return added;
   if (absl::Status valid = config::Apply(values, settings); !valid.ok()) return valid;
-  const absl::Status spelt =
-      config::CheckVariablesOfMember(options.replica, values, NamesOfProgramSettings());
+  const absl::Status spelt = config::CheckVariablesOfMember(
+      options.replica, values, NamesOfProgramSettings(), /*protective=*/{"config"});
   if (!spelt.ok()) return spelt;
 
   const MemberOptions& member = options.replica.member;

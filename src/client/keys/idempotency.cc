@@ -160,6 +160,11 @@ bool MayRetry(const absl::Status& failure) {
 
 std::string Fingerprint(TextArg bytes) { return HexSha256Of(bytes); }
 
+std::string UniqueKey(TextArg scope, TextArg key) {
+  constexpr std::size_t kDigits = 32;
+  return Fingerprint(std::string(scope) + '\0' + std::string(key)).substr(0, kDigits);
+}
+
 absl::StatusOr<std::string> OutcomeOf(const OperationDescription& description) {
   if (description.state == OperationState::kDone) return description.response;
   if (description.state == OperationState::kFailed) {
@@ -190,8 +195,7 @@ const std::string& Attempt::key() const {
   return core_ == nullptr ? HandleCore::Of(nullptr)->name() : core_->grant.name();
 }
 std::string Attempt::unique_key() const {
-  constexpr std::size_t kDigits = 32;
-  return core_ == nullptr ? "" : Fingerprint(scope() + '\0' + key()).substr(0, kDigits);
+  return core_ == nullptr ? "" : UniqueKey(scope(), key());
 }
 Revision Attempt::token() const { return core_ == nullptr ? 0 : core_->grant.token(); }
 std::uint64_t Attempt::number() const { return core_ == nullptr ? 0 : core_->number; }

@@ -10,7 +10,7 @@ namespace tenure::monitoring {
 namespace {
 
 // A rule for this prefix of names lets a client read the metrics.
-constexpr char kMetricsPrefix[] = "/metrics";
+constexpr char kMetricsPrefix[] = "__tenure/metrics";
 
 absl::Status NoMember() {
   return absl::UnavailableError(

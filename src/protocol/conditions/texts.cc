@@ -696,6 +696,15 @@ Condition SecretChanging(Text member, std::size_t secrets, Names behind) {
                                          behind.size() > kNamedMax ? " and more" : ""))};
 }
 
+Condition SecretUncounted(Text member) {
+  return {Kind::kSecretChanging,
+          member,
+          {},
+          StrCat(Who(member),
+                 "does not count its connections by their secrets: it has only one, "
+                 "does not answer, or runs an older release")};
+}
+
 Condition OfOwnTransport(Text member, Text warning) {
   return {Kind::kOther, member, {}, StrCat(Who(member), warning)};
 }

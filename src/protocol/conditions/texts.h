@@ -140,6 +140,7 @@ Condition PlainText(Text member, Text address, bool has_tls_files);
 Condition TlsFiles(Text member, Text fault);
 // `behind` has the remote address of each connection that uses another secret than the first.
 Condition SecretChanging(Text member, std::size_t secrets, Names behind);
+Condition SecretUncounted(Text member);
 Condition OfOwnTransport(Text member, Text warning);
 
 // ---- Clients

@@ -9,7 +9,7 @@ thread-safe.
 The package wraps ThreadPoolExecutor.submit, two methods of its Future and one function of AnyIO for the whole process.
 So it knows the jobs of a cancelled coroutine (_pool_jobs.py).
 """
-from .attempt import Attempt
+from .attempt import Attempt, unique_key
 from .coordinator import Coordinator, Readiness, open, start_replica
 from .elector import Elector
 from .errors import (Aborted, AlreadyExists, Cancelled, DataLoss, DeadlineExceeded, Error, FailedPrecondition, Internal,
@@ -33,4 +33,5 @@ __all__ = [
     "LockGuard", "NotFound", "Observer", "OutOfRange", "Partition", "PermissionDenied", "Readiness",
     "ResourceExhausted", "Serializer", "SharedValue", "Signal", "StoredValue", "Unauthenticated", "Unavailable",
     "Unimplemented", "Unknown", "ValueObserver", "WorkGroup", "may_retry", "open", "partition_of", "start_replica",
+    "unique_key",
 ]

@@ -11,8 +11,4 @@ def listen() -> bool:
 
 
 def begin_watch() -> Watch | None:
-    if not listen():
-        return None
-    watch = Watch()
-    _sqlalchemy.add_latest_session(watch)
-    return watch
+    return Watch() if listen() else None

@@ -8,7 +8,7 @@ import sys
 from typing import Any, Callable
 
 from . import errors
-from ._uncommitted import active_watches, note_end, note_statement
+from ._uncommitted import active_watches, is_idle, note_end, note_statement
 
 
 def refuse_inside_atomic() -> None:
@@ -64,7 +64,7 @@ def _execute(execute: Callable[..., object], sql: object, parameters: object, ma
     result = execute(sql, parameters, many, context)
     connection = context["connection"]
     if active_watches() and _awaits_commit(connection):
-        note_statement(connection, functools.partial(_awaits_commit, connection), sql)
+        note_statement(connection, functools.partial(_awaits_commit, connection), sql, context["cursor"].cursor)
     return result
 
 
@@ -75,8 +75,8 @@ def _end_transaction(connection: Any, end: Callable[[], None]) -> None:
 
 def _awaits_commit(connection: Any) -> bool:
     if connection.in_atomic_block:
-        return _is_in_applications_block(connection)
-    return connection.connection is not None and not connection.autocommit
+        return _is_in_applications_block(connection) and not connection.needs_rollback
+    return connection.connection is not None and not connection.autocommit and not is_idle(connection.connection)
 
 
 def _used(connections: Any) -> Any:

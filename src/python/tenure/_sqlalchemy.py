@@ -1,36 +1,27 @@
-"""Reports SQLAlchemy's statements and sessions to the watches of _uncommitted.py. It imports nothing of SQLAlchemy.
+"""Reports SQLAlchemy's statements and changed rows to the watches of _uncommitted.py. It imports nothing of SQLAlchemy.
 
-See https://docs.sqlalchemy.org/en/20/core/events.html and https://docs.sqlalchemy.org/en/20/orm/events.html
+Two events report a statement and a row that is added (https://docs.sqlalchemy.org/en/20/core/event.html). For the rest
+it wraps four methods. No event of a session tells of a changed attribute or of delete(). And a listener cannot be added
+while its event runs, which the program's own hook for a flush or a commit could cause.
 """
 from __future__ import annotations
 
-import contextvars
 import functools
 import sys
 import threading
 import weakref
-from typing import Any
+from typing import Any, Callable
 
-from ._uncommitted import Journal, Source, Watch, active_watches, current_task, note_end, note_statement
-
-# The session that was used last, and by which thread and task. A change of an attribute raises no event of its session.
-_latest: contextvars.ContextVar[tuple[weakref.ref[Any], tuple[int, int]] | None] = contextvars.ContextVar(
-    "tenure.session", default=None)
+from ._uncommitted import Journal, Source, Watch, active_watches, current_task, is_idle, note_end, note_statement
 
 
-class _Session(Source):
-    """The changes that the work has made to a session's objects, and that are not flushed yet."""
-
-    def __init__(self, session: Any) -> None:
+class _Rows(Source):
+    def __init__(self) -> None:
         super().__init__()
-        self._session = session
-        self._earlier = _changes_in(session)
-        # During a flush that has only earlier changes: the journals that had writes before it.
-        self.written: list[Journal] | None = None
+        self.states: weakref.WeakSet[Any] = weakref.WeakSet()  # each is an InstanceState
 
     def has_writes(self) -> bool:
-        return any(list(map(id, values)) != list(map(id, self._earlier.get(key, [])))
-                   for key, values in _changes_in(self._session).items())
+        return any(map(_is_unflushed, list(self.states)))
 
 
 def listen() -> bool:
@@ -43,12 +34,6 @@ def listen() -> bool:
     return True
 
 
-def add_latest_session(watch: Watch) -> None:
-    latest = _latest.get()
-    if latest is not None and latest[1] == _user() and (session := latest[0]()) is not None:
-        watch.sources[session] = _Session(session)
-
-
 @functools.cache
 def _listen_to_engines() -> None:
     engines = sys.modules["sqlalchemy.engine"].Engine
@@ -57,67 +42,93 @@ def _listen_to_engines() -> None:
 
 @functools.cache
 def _listen_to_sessions() -> None:
-    on = functools.partial(sys.modules["sqlalchemy.event"].listen, sys.modules["sqlalchemy.orm"].Session)
-    on("before_attach", lambda session, _: _on_use(session))
-    on("do_orm_execute", lambda call: _on_use(call.session))
-    on("before_flush", _before_flush)
-    on("after_flush", _after_flush)
-    on("after_commit", _after_commit)
+    sessions = sys.modules["sqlalchemy.orm.session"]
+    sys.modules["sqlalchemy.event"].listen(sessions.Session, "before_attach", lambda _, row: _note_row(_state_of(row)))
+    _wrap(sys.modules["sqlalchemy.orm.state"].InstanceState, "_modified_event", _modify)
+    _wrap(sessions.Session, "delete", _delete)
+    _wrap(sessions.Session, "flush", _flush)
+    _wrap(sessions.SessionTransaction, "commit", _commit)
+
+
+def _wrap(owner: type, name: str, within_work: Callable[..., Any]) -> None:
+    method = getattr(owner, name)
+
+    @functools.wraps(method)
+    def wrapper(*arguments: Any, **keywords: Any) -> Any:
+        return within_work(method, *arguments, **keywords) if active_watches() else method(*arguments, **keywords)
+
+    setattr(owner, name, wrapper)
 
 
 def _on_statement(connection: Any, cursor: object, statement: str, *details: object) -> None:
     if not active_watches():
         return
-    transaction = connection.get_transaction()
     # With the isolation level AUTOCOMMIT, the transaction exists only in SQLAlchemy.
-    if transaction is not None and not connection._is_autocommit_isolation():
-        note_statement(transaction, lambda: bool(transaction.is_active), statement)
+    transaction = None if connection._is_autocommit_isolation() else connection.get_transaction()
+    if transaction is not None:
+        driver = getattr(connection.connection, "driver_connection", None)
+        note_statement(transaction, lambda: transaction.is_active and not is_idle(driver), statement, cursor)
 
 
-def _on_use(session: Any) -> None:
-    _latest.set((weakref.ref(session), _user()))
+def _modify(modify: Callable[..., None], state: Any, *arguments: Any, **keywords: Any) -> None:
+    modify(state, *arguments, **keywords)
+    _note_row(state)
+
+
+def _delete(delete: Callable[..., None], session: Any, instance: object) -> None:
+    delete(session, instance)
+    _note_row(_state_of(instance))
+
+
+def _flush(flush: Callable[..., None], session: Any, *arguments: Any, **keywords: Any) -> None:
+    """Its statements count for a watch only if that has seen a change of one of the session's rows."""
+    wrote_before = {watch: [each for each in _journals(watch) if each.wrote] for watch in active_watches()
+                    if not any(state.session is session and _is_unflushed(state) for state in _states(watch))}
+    flush(session, *arguments, **keywords)
+    for watch, journals in wrote_before.items():
+        for journal in _journals(watch):
+            journal.wrote = journal in journals
     for watch in active_watches():
-        if session not in watch.sources:
-            watch.sources[session] = _Session(session)
+        for rows in _rows(watch):
+            rows.states -= [each for each in list(rows.states) if not _is_unflushed(each)]
 
 
-def _before_flush(session: Any, *details: object) -> None:
-    for watch in active_watches():
-        own = watch.sources.get(session)
-        if not isinstance(own, _Session):
-            own = watch.sources[session] = _Session(session)
-        own.written = None if own.has_writes() else [each for each in _journals(watch) if each.wrote]
-
-
-def _after_flush(session: Any, *details: object) -> None:
-    """Statements that have sent only the changes from before the work do not count."""
-    for watch in active_watches():
-        own = watch.sources.get(session)
-        if isinstance(own, _Session) and own.written is not None:
-            for journal in _journals(watch):
-                journal.wrote = journal in own.written
-
-
-def _after_commit(session: Any) -> None:
+def _commit(commit: Callable[..., Any], transaction: Any, *arguments: Any, **keywords: Any) -> Any:
     """A test often binds its session to a transaction that it rolls back in the end. The session's commit counts."""
-    if hasattr(session.bind, "get_transaction") and not session.in_nested_transaction():
-        note_end(session.bind.get_transaction())
+    bind = getattr(transaction.session, "bind", None) if transaction.parent is None else None
+    result = commit(transaction, *arguments, **keywords)
+    if bind is not None and hasattr(bind, "get_transaction"):
+        note_end(bind.get_transaction())
+    return result
+
+
+def _note_row(state: Any) -> None:
+    for watch in active_watches():
+        user = threading.get_ident(), current_task()
+        rows = watch.sources.get(user)
+        if not isinstance(rows, _Rows):
+            rows = watch.sources[user] = _Rows()
+        rows.states.add(state)
+
+
+def _is_unflushed(state: Any) -> bool:
+    session, row = state.session, state.obj()
+    if session is None or row is None:
+        return False
+    return bool(state.pending or row in session.deleted or (state.persistent and session.is_modified(row)))
+
+
+def _state_of(row: object) -> Any:
+    return sys.modules["sqlalchemy"].inspect(row)
 
 
 def _journals(watch: Watch) -> list[Journal]:
     return [each for each in watch.sources.copy().values() if isinstance(each, Journal)]
 
 
-def _changes_in(session: Any) -> dict[tuple[int, str], list[object]]:
-    """For each object and attribute, the object and the values that a flush would write."""
-    changes = {(id(row), " new"): [row] for row in session.new}
-    changes |= {(id(row), " deleted"): [row] for row in session.deleted}
-    for row in (*session.new, *session.dirty):
-        for attribute in sys.modules["sqlalchemy"].inspect(row).attrs:
-            if (history := attribute.history).has_changes():
-                changes[id(row), attribute.key] = [row, *history.added, *history.deleted]
-    return changes
+def _rows(watch: Watch) -> list[_Rows]:
+    return [each for each in watch.sources.copy().values() if isinstance(each, _Rows)]
 
 
-def _user() -> tuple[int, int]:
-    return threading.get_ident(), id(current_task())
+def _states(watch: Watch) -> list[Any]:
+    return [state for rows in _rows(watch) for state in list(rows.states)]

@@ -1,8 +1,8 @@
 """Finds the writes that a lock's block or an idempotent function leaves to a later commit.
 
 Such work puts a Watch into a context variable, which its child tasks and the threads of to_thread() inherit.
-_django.py and _sqlalchemy.py report each statement and each session to it. It recognises a write by the statement's
-first word, so it misses one inside a stored procedure or a function.
+_django.py and _sqlalchemy.py report each statement and each changed row to it. It recognises a write by the statement's
+first word, so it misses one inside a stored procedure or a function, and COPY.
 """
 from __future__ import annotations
 
@@ -14,17 +14,19 @@ from typing import Any, Callable, Collection
 
 from ._pool_jobs import current_job
 
-_START = r"(?:\s|\(|--[^\n]*\n|/\*(?:(?!\*/).)*\*/)*"
-_WRITE = re.compile(_START + r"(?:(?:INSERT|UPDATE|DELETE|MERGE|REPLACE|TRUNCATE)\b|"
+# A quoted name, or else a literal or a comment.
+_QUOTED = re.compile(r"""("[^"]*")|'[^']*'|\$(\w*)\$.*?\$\2\$|--[^\n]*|/\*.*?\*/""", re.DOTALL)
+_WRITE = re.compile(r"[\s(]*(?:(INSERT|UPDATE|DELETE|MERGE|REPLACE)\b|TRUNCATE\b|"
                     r"WITH\b.*[()]\s*(?:INSERT|UPDATE|DELETE|MERGE)\b)", re.IGNORECASE | re.DOTALL)
 _SAVEPOINT = re.compile(r"\s*(?:SAVEPOINT|(ROLLBACK)\s+TO(?:\s+SAVEPOINT)?)\s+(\S+)", re.IGNORECASE)
 _END = re.compile(r"\s*(?:COMMIT|ROLLBACK)\b", re.IGNORECASE)
+_PQTRANS_IDLE = 0
 
 _watches: contextvars.ContextVar[tuple[Watch, ...]] = contextvars.ContextVar("tenure.watches", default=())
 
 
 class Source:
-    """A transaction or a session that the work has used."""
+    """A transaction that the work has used, or the rows that one of its tasks or threads has changed."""
 
     def __init__(self) -> None:
         self.task, self.job = current_task(), current_job()
@@ -42,16 +44,18 @@ class Journal(Source):
         self.wrote = False
         self._wrote_before: dict[str, bool] = {}  # by the name of each savepoint
 
-    def note(self, statement: str) -> None:
-        if savepoint := _SAVEPOINT.match(statement):
-            if savepoint[1]:
-                self.wrote = self._wrote_before.get(savepoint[2], False)
-            else:
-                self._wrote_before[savepoint[2]] = self.wrote
-        elif _END.match(statement):
-            self.wrote = False
-        elif not self.wrote:
-            self.wrote = _WRITE.match(statement) is not None
+    def note(self, sql: str, changed_no_row: bool) -> None:
+        statements = [each for each in _QUOTED.sub(lambda quoted: quoted[1] or " ", sql).split(";") if each.strip()]
+        for statement in statements:
+            if savepoint := _SAVEPOINT.match(statement):
+                if savepoint[1]:
+                    self.wrote = self._wrote_before.get(savepoint[2], False)
+                else:
+                    self._wrote_before[savepoint[2]] = self.wrote
+            elif _END.match(statement):
+                self.wrote = False
+            elif not self.wrote and (write := _WRITE.match(statement)):
+                self.wrote = not (write[1] and changed_no_row and len(statements) == 1)
 
     def has_writes(self) -> bool:
         return self.wrote and self._is_open()
@@ -66,7 +70,7 @@ class Watch:
         _watches.set((*active_watches(), self))
 
     def end(self) -> None:
-        """A context may keep this object, but must not keep its sessions."""
+        """A context may keep this object, but must not keep its connections."""
         self.is_active = False
         self.sources = {}
 
@@ -80,14 +84,28 @@ def active_watches() -> list[Watch]:
     return [each for each in _watches.get() if each.is_active]
 
 
-def note_statement(transaction: object, is_open: Callable[[], bool], statement: object) -> None:
-    """`statement` has succeeded, in a transaction that is not committed as long as `is_open` says so."""
+def note_statement(transaction: object, is_open: Callable[[], bool], sql: object, cursor: Any) -> None:
+    """The driver's `cursor` has run `sql`, in a transaction that is not committed as long as `is_open` says so."""
+    if hasattr(sql, "as_string"):  # psycopg has composed it
+        sql = sql.as_string(cursor)
+    if isinstance(sql, bytes):
+        sql = sql.decode(errors="replace")
+    if not isinstance(sql, str):
+        return
+    # SQLite counts the rows of RETURNING only when they are fetched.
+    changed_no_row = cursor.rowcount == 0 and cursor.description is None
     for watch in active_watches():
         journal = watch.sources.get(transaction)
         if not isinstance(journal, Journal):
             journal = watch.sources[transaction] = Journal(is_open)
-        if isinstance(statement, str):
-            journal.note(statement)
+        journal.note(sql, changed_no_row)
+
+
+def is_idle(connection: Any) -> bool:
+    """Whether psycopg, sqlite3 or asyncpg says that its connection is in no transaction."""
+    return (getattr(getattr(connection, "info", None), "transaction_status", None) == _PQTRANS_IDLE or
+            getattr(connection, "in_transaction", None) is False or
+            not getattr(connection, "is_in_transaction", lambda: True)())
 
 
 def note_end(transaction: object) -> None:

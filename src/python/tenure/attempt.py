@@ -1,12 +1,18 @@
 from __future__ import annotations
 
 import ctypes
+import hashlib
 import itertools
 
 from . import _c
 from ._c import Duration, Text, lib
 from ._call import Call
 from .guard import Guard
+
+
+def unique_key(scope: str, key: str) -> str:
+    """Attempt.unique_key of that scope and key, for an operation that gets no Attempt."""
+    return hashlib.sha256(f"{scope}\0{key}".encode()).hexdigest()[:32]
 
 
 class _Argument(map):  # type: ignore[type-arg]

@@ -47,7 +47,7 @@ class Coordinator:
     """From open() or start_replica(). Keep one for the life of the process. It is closed at exit."""
 
     def __init__(self, connect: Callable[[], _c.Handle], reopens: bool, options: _c.OpenOptions | None = None) -> None:
-        _databases.listen()  # before other threads run queries, and before the first session is used
+        _databases.listen()  # before other threads run queries
         self._options = options
         self._handle: _c.Handle | None = connect() if _test_state is None else self._open_for_test()
         self._reopen = connect if reopens else None

@@ -89,6 +89,7 @@ class Idempotent:
                  ) -> Callable[Concatenate[Instance, str, Parameters], Result]: ...
 
     def __call__(self, function: Any) -> Any:
+        _databases.listen()
         signature = _signature_of(function)
         results = Results(self._serializer, Classes(function, signature.return_annotation))
         key_at = self._place_of_key(list(signature.parameters))

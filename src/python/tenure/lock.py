@@ -117,6 +117,8 @@ class Lock:
 
     It raises FailedPrecondition if the block leaves writes to a later commit of Django or SQLAlchemy, unless the
     program has read the guard's `token` or `fence`. Let that exception pass, so that the transaction is rolled back.
+    The check sees the block's own thread or task, its child tasks, and the threads of to_thread(). It misses writes in
+    a stored procedure, by COPY, and straight through a driver.
 
     A block in a coroutine can leave a thread behind, as of asyncio.to_thread(). The release waits for that thread if
     the block is cancelled, raises, or has cancelled its wait for the thread.

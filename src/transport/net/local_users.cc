@@ -14,14 +14,29 @@
 #include <cstring>
 #include <optional>
 
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "base/read_file.h"
 #include "base/text.h"
 
 namespace tenure::net {
 namespace {
 
 constexpr char kLocalUsersSetting[] = "local_users (--local-users, TENURE_LOCAL_USERS)";
+constexpr __u32 kLoopbackInterface = 1;  // in each network namespace
+
+// The one number that stands for all users outside this user namespace, if there are any
+// (user_namespaces(7), Unmapped user and group IDs).
+std::optional<uid_t> IdOfOutsiders() {
+  const std::string map = ReadFile("/proc/self/uid_map", 64 << 10).value_or("4294967295");
+  uid_t id = 0;
+  if (absl::StrContains(map, "4294967295") ||
+      !absl::SimpleAtoi(ReadFile("/proc/sys/kernel/overflowuid", 64).value_or("65534"), &id)) {
+    return std::nullopt;
+  }
+  return id;
+}
 
 void CopyEnd(const sockaddr_storage& end, __be32* address, __be16& port) {
   if (end.ss_family == AF_INET6) {
@@ -51,6 +66,7 @@ std::optional<uid_t> OwnerOfSocket(int netlink, const sockaddr_storage& own,
   inet_diag_sockid& id = request.body.id;
   CopyEnd(own, id.idiag_src, id.idiag_sport);
   CopyEnd(other, id.idiag_dst, id.idiag_dport);
+  id.idiag_if = kLoopbackInterface;  // also finds a socket that is bound to no interface
   std::ranges::fill(id.idiag_cookie, INET_DIAG_NOCOOKIE);
   if (send(netlink, &request, sizeof(request), MSG_DONTWAIT) != sizeof(request))
     return std::nullopt;
@@ -104,7 +120,10 @@ std::unique_ptr<LocalUsers> LocalUsers::Open(int listening, std::vector<uid_t> f
   const std::optional<sockaddr_storage> own = EndOfSocket(listening, getsockname);
   if (!netlink.open() || !own.has_value()) return nullptr;
   if (!OwnerOfSocket(netlink.get(), *own, {.ss_family = own->ss_family})) return nullptr;
-  return std::unique_ptr<LocalUsers>(new LocalUsers(std::move(netlink), std::move(further)));
+  const std::optional<uid_t> outsiders = IdOfOutsiders();
+  if (outsiders == geteuid()) return nullptr;
+  return std::unique_ptr<LocalUsers>(
+      new LocalUsers(std::move(netlink), std::move(further), outsiders));
 }
 
 LogRecord LocalUsers::Unchecked(const std::string& address) {
@@ -127,6 +146,11 @@ absl::Status LocalUsers::Check(int accepted) const {
   }
   if (*user == 0 || *user == geteuid() || std::ranges::contains(further_, *user))
     return absl::OkStatus();
+  if (user == outsiders_) {
+    return absl::PermissionDeniedError(absl::StrCat(
+        "the caller is outside the member's user namespace: use a secret, because the user ", *user,
+        " in ", kLocalUsersSetting, " would admit all such callers"));
+  }
   return absl::PermissionDeniedError(
       absl::StrCat("this port admits only its own user and root: add the user ", *user,
                    " to the member's ", kLocalUsersSetting));

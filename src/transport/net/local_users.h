@@ -6,6 +6,7 @@
 #include <sys/types.h>
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -25,7 +26,7 @@ absl::StatusOr<std::vector<uid_t>> IdsOfUsers(const std::vector<std::string>& us
 class LocalUsers {
  public:
   // Admits this process's user, root, and `further`. Null if the kernel does not tell who owns
-  // `listening`, which is a socket of this process.
+  // `listening`, which is a socket of this process, or shows other users under the same number.
   static std::unique_ptr<LocalUsers> Open(int listening, std::vector<uid_t> further);
   // The warning for a null result of Open.
   static LogRecord Unchecked(const std::string& address);
@@ -35,11 +36,12 @@ class LocalUsers {
   absl::Status Check(int accepted) const;
 
  private:
-  LocalUsers(Descriptor netlink, std::vector<uid_t> further)
-      : netlink_(std::move(netlink)), further_(std::move(further)) {}
+  LocalUsers(Descriptor netlink, std::vector<uid_t> further, std::optional<uid_t> outsiders)
+      : netlink_(std::move(netlink)), further_(std::move(further)), outsiders_(outsiders) {}
 
   const Descriptor netlink_;
   const std::vector<uid_t> further_;
+  const std::optional<uid_t> outsiders_;  // stands for each user outside the user namespace
 };
 
 }  // namespace tenure::net

@@ -7,6 +7,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "tenure/loop.h"
+#include "transport/tls/trial_handshake.h"
 
 namespace tenure::net {
 namespace {
@@ -77,6 +78,15 @@ TlsRefusal TlsDial::Refusal(absl::string_view error) const {
   }
   for (const auto& [reason, cause] : kRefusals) {
     if (absl::StrContains(words, reason)) return {absl::PermissionDeniedError(cause)};
+  }
+  const KeyPair own = tls_->content()->own;
+  if (absl::StrContains(words, "closed the connection") && !own.chain.empty()) {
+    static const bool lacks_p256 = LacksP256(own.chain.front().get(), own.key.get());
+    if (lacks_p256) {
+      return {
+          absl::UnavailableError("closed the connection. A member on grpc needs the group "
+                                 "P-256: add it to Groups in this machine's openssl.cnf")};
+    }
   }
   return {};
 }

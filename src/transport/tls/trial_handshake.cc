@@ -11,7 +11,8 @@
 namespace tenure::net {
 namespace {
 
-bool ShakesHands(X509* certificate, EVP_PKEY* key) {
+// Without `server_groups`, both sides have the groups of openssl.cnf.
+bool ShakesHands(X509* certificate, EVP_PKEY* key, const char* server_groups = nullptr) {
   const std::unique_ptr<SSL_CTX, decltype(&SSL_CTX_free)> context(SSL_CTX_new(TLS_method()),
                                                                   SSL_CTX_free);
   // The transports also set the version and the verification themselves.
@@ -28,6 +29,7 @@ bool ShakesHands(X509* certificate, EVP_PKEY* key) {
   if (client == nullptr || server == nullptr ||
       SSL_use_certificate(server.get(), certificate) != 1 ||
       SSL_use_PrivateKey(server.get(), key) != 1 ||
+      (server_groups != nullptr && SSL_set1_groups_list(server.get(), server_groups) != 1) ||
       BIO_new_bio_pair(&client_end, 0, &server_end, 0) != 1) {
     return false;
   }
@@ -57,6 +59,12 @@ absl::Status TryTls13Handshake(X509* certificate, EVP_PKEY* key) {
   return absl::InvalidArgumentError(absl::StrCat(
       "the certificate does not work with TLS 1.3 on this machine (", reason,
       "); use a key on P-256 or an RSA key, and allow both that key and TLS 1.3 in openssl.cnf"));
+}
+
+bool LacksP256(X509* certificate, EVP_PKEY* key) {
+  const bool lacks = !ShakesHands(certificate, key, "P-256") && ShakesHands(certificate, key);
+  ERR_clear_error();
+  return lacks;
 }
 
 }  // namespace tenure::net

@@ -11,6 +11,8 @@ namespace tenure::net {
 // kInvalidArgument if a server cannot speak TLS 1.3 with this certificate and the system's settings
 // (config(5ssl), system_default). gRPC's server would then fall back to TLS 1.2. Thread-safe.
 absl::Status TryTls13Handshake(X509* certificate, EVP_PKEY* key);
+// Whether those settings leave out P-256, the only group of gRPC's server. Takes a millisecond.
+bool LacksP256(X509* certificate, EVP_PKEY* key);
 
 }  // namespace tenure::net
 

@@ -263,7 +263,7 @@ TEST(Flags, BreakParsesLockElectionAndKey) {
   const BreakFlags key = std::get<BreakFlags>(Parse({"break", "key", "k", "--scope=s"}));
   EXPECT_EQ(key.what, BreakFlags::What::kKey);
   EXPECT_EQ(key.name, "k");
-  EXPECT_EQ(key.scope, "s");
+  EXPECT_EQ(key.keys.scope, "s");
   EXPECT_THAT(UsageError({"break"}), HasSubstr("election NAME"));
 }
 
@@ -378,7 +378,7 @@ TEST(Flags, OnceParsesKeyScopeFingerprintAndRetention) {
   EXPECT_EQ(all.wait, absl::InfiniteDuration());
   const auto key = std::get<InspectFlags>(Parse({"inspect", "key", "k", "--scope=s"}));
   EXPECT_EQ(key.what, InspectFlags::What::kKey);
-  EXPECT_EQ(key.scope, "s");
+  EXPECT_EQ(key.keys.scope, "s");
   EXPECT_EQ(std::get<InspectFlags>(Parse({"inspect", "keys"})).what, InspectFlags::What::kKeys);
 }
 

@@ -94,6 +94,14 @@ TEST_F(HttpTest, BothFormsReplayTheAnswerOfAnAsynchronousHandler) {
   EXPECT_EQ(finish_, nullptr);
 }
 
+TEST_F(HttpTest, UniqueKeyIsThatOfAnAttemptOfTheCaller) {
+  const Held<Begun> begun = client_.idempotency("bank").ForCaller("alice").Begin("k", "");
+  EXPECT_EQ(http::UniqueKey(request_, options_), begun->attempt.unique_key());
+  EXPECT_EQ(http::UniqueKey({"alice", "\"k\""}, options_), begun->attempt.unique_key());
+  EXPECT_NE(http::UniqueKey({"bob", "k"}, options_), begun->attempt.unique_key());
+  EXPECT_EQ(http::UniqueKey({"alice", ""}, options_), "");
+}
+
 TEST_F(HttpTest, BadRequestsDoNotReachTheHandler) {
   options_.request_bytes_max = 1;
   EXPECT_EQ(Wait(Post()).status, 413);

@@ -43,6 +43,7 @@ class LocalUsers(Procedures):
             self.assertEqual([self.status_of(cluster, path) for path in ('/livez', '/readyz', '/api/status')],
                              ['200', '200', '403'])
             self.assertNotEqual(self.status_of(cluster, '/metrics'), '403')
+            cluster.run(f'curl -fs --noproxy * --interface lo {self.http}/api/status')
             cluster.stop()
 
     @as_root
@@ -66,6 +67,18 @@ class LocalUsers(Procedures):
         processes.until(lambda: 'refuses a member' in cluster.log('n1'), lambda: cluster.log('n1'))
         other.kill()
 
+    @as_root
+    def test_member_in_a_user_namespace_does_not_take_all_outsiders_for_one_user(self):
+        cluster = Cluster(self, 1)
+        cluster.data = {}
+        for inside, said in (0, "outside the member's user namespace"), (65534, 'admits every user of this machine'):
+            with open(cluster.logs / 'n1', 'w') as log:
+                member = cluster.spawn(f'unshare --map-user={inside} {self.tenure} serve {cluster.settings("n1")}',
+                                       user='daemon', stdout=log)
+            processes.until(lambda: said in self.as_nobody(cluster, f'{self.tenure} status') + cluster.log('n1'),
+                            lambda: cluster.log('n1'))
+            processes.kill(member)
+
     def test_unknown_user_is_refused_at_the_start(self):
         cluster = Cluster(self, 1)
         for flag in '', '--show-config':
@@ -81,6 +94,8 @@ class Variables(Procedures):
         cluster.stop()
         cluster.data = {}
         self.assertIn('rename it to TENURE_DATA,', cluster.is_refused('n1', 64))
+        cluster.client_variables = {'TENURE_CONFIG_FILE': 'tenure.conf'}
+        self.assertIn('rename it to TENURE_CONFIG,', cluster.is_refused('n1', 64))
 
 
 class WithSecret(Procedures):
@@ -147,6 +162,9 @@ class WithSecret(Procedures):
             command = ['openssl', 's_client', '-connect', cluster.endpoints(), '-alpn', 'h2', '-groups', group]
             return 'Temp Key' in subprocess.run(command, input='', capture_output=True, text=True).stdout
         self.assertEqual([agrees_on(group) for group in ('P-384', 'X25519')], [True, False])
+        cluster.stop()
+        cluster.start(flags='--transport=grpc')
+        self.assertIn('needs the group P-256', cluster.run('tenure status --timeout=1s', status=69))
 
 
 class WithoutSha256(Procedures):

@@ -46,6 +46,10 @@ inline std::optional<Response> Screen(const Coordinator& coordinator, const Requ
   return std::nullopt;
 }
 
+inline std::string ScopeOf(const Request& request, const Options& options) {
+  return options.scope.value_or("") + "/" + Fingerprint(request.caller);
+}
+
 // Run() takes all steps, and blocks. RunIdempotentAsync takes the same steps from its callbacks.
 class Exchange {
  public:
@@ -54,7 +58,7 @@ class Exchange {
   // Call Screen first.
   Exchange(const Request& request, const Options& options)
       : options_(options),
-        scope_(options.scope.value() + "/" + Fingerprint(request.caller)),
+        scope_(ScopeOf(request, options)),
         key_(KeyIn(request.key)),
         fingerprint_(FingerprintOf(request)) {}
 

@@ -2,10 +2,12 @@ from __future__ import annotations
 
 import contextvars
 import dataclasses
+import functools
+import secrets
 import sys
 from typing import Any, Collection, Mapping
 
-from .. import _sql_errors, errors
+from .. import _sql_errors, attempt, errors
 from .._blocking import run_blocking
 from .._kit import Key, Kit
 from .answer import Answer
@@ -39,6 +41,10 @@ class Handling:
 
     def __exit__(self, *exception: object) -> None:
         _current.reset(self._token)
+
+    @functools.cached_property
+    def random_key(self) -> str:
+        return secrets.token_hex(16)
 
     def has_given(self, offered: Answer) -> bool:
         """Whether the application's answer stands for `offered`. An exception may have cut its body."""
@@ -90,6 +96,19 @@ def complete(cursor: Any, status: int, headers: Mapping[str, str], body: bytes |
 async def complete_async(cursor: Any, status: int, headers: Mapping[str, str], body: bytes | str) -> None:
     """Like complete(), for an AsyncSession, asyncpg and asynchronous psycopg."""
     await _complete(cursor, _answer_of(status, headers, body), is_async=True)
+
+
+def unique_key() -> str:
+    """The key to pass on to another service: a digest of this request's scope, caller and key.
+
+    A request that was admitted without a key gets a random one.
+    """
+    handling = _current.get(None)
+    if handling is None:
+        raise errors.FailedPrecondition("unique_key() needs a middleware that covers this path")
+    if handling.key is None:
+        return handling.random_key
+    return attempt.unique_key(handling.key.scope, handling.key.key)
 
 
 def _answer_of(status: int, headers: Mapping[str, str], body: bytes | str) -> Answer:
