@@ -54,7 +54,8 @@ TEST_F(LimitCommandTest, OnceStoresAsMuchOutputAsTheLimitAdmits) {
     const Result first = RunTenure(once, cluster.endpoints());
     EXPECT_EQ(first.status, 0) << first.err;
     EXPECT_EQ(first.out.size(), 2 * limit);
-    EXPECT_EQ(RunTenure(once, cluster.endpoints()).out.size(), limit - 128);
+    const std::string stored = absl::StrCat("Only ", limit - 128, " of the ", 2 * limit);
+    EXPECT_THAT(RunTenure(once, cluster.endpoints()).err, ::testing::HasSubstr(stored));
   }
 }
 

@@ -268,12 +268,13 @@ TEST_F(LockTest, HolderOfBrokenLockExitsWith77IfItCannotKillCommandOfAnotherUser
   std::filesystem::copy_file(TENURE_BIN_DIR "/tenure", Path("tenure"));
   std::filesystem::copy_file("/usr/bin/setpriv", Path("sudo"));
   chmod(Path("sudo").c_str(), 04755);
+  const Cluster cluster({.members = 1, .data = "", .flags = {"--local-users=65534"}});
   Process holder(
       {"/usr/bin/setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", Path("tenure"),
-       "lock", "a", "--endpoints=" + cluster_.endpoints(), "--", Path("sudo"), "--reuid=0", "cat"},
+       "lock", "a", "--endpoints=" + cluster.endpoints(), "--", Path("sudo"), "--reuid=0", "cat"},
       {.input = "ready\n", .input_stays_open = true});
   ASSERT_TRUE(holder.AwaitOut("ready")) << holder.err();
-  EXPECT_EQ(RunTenure({"break", "lock", "a"}, cluster_.endpoints()).status, 0);
+  EXPECT_EQ(RunTenure({"break", "lock", "a"}, cluster.endpoints()).status, 0);
   EXPECT_TRUE(Eventually([&] { return absl::StrContains(holder.err(), "may run on"); }));
   holder.CloseInput();
   EXPECT_EQ(holder.Wait().status, 77);

@@ -6,7 +6,8 @@
 //                         TransferReply* reply) override {
 //     return tenure::grpc::RunIdempotent(
 //         context, store_, *request, reply,
-//         [&](tenure::Attempt& attempt) { return DoTransfer(*request, attempt.unique_key(), reply);
+//         [&](tenure::Attempt& attempt) {
+//           return DoTransfer(*request, attempt.unique_key(), reply);
 //         },
 //         {.caller = CustomerOf(*context)});
 //   }
