@@ -65,7 +65,7 @@ class MemberView {
   virtual std::optional<Condition> Loading() const { return std::nullopt; }
   // A listed member at whose address a process answers that is not that member, or whose
   // certificate does not fit: its name, and the transport's error.
-  virtual std::optional<std::pair<std::string, absl::Status>> StrangerInList() const { return {}; }
+  virtual std::optional<std::pair<std::string, absl::Status>> WrongPeerInList() const { return {}; }
   // Senders that claim to be of this cluster, and that this member does not trust (Roster).
   virtual std::vector<std::string> IgnoredCallers() const { return {}; }
   virtual bool durable() const = 0;  // whether the storage survives a restart

@@ -34,14 +34,14 @@ class Shortcut {
     Revision after = 0;
     std::vector<SessionEvent> events;
   };
-  struct News {
+  struct Delivery {
     std::vector<Answer> answers;
     std::vector<Events> events;
   };
   // One client's end. `deliver` runs on the member's Loop under the mutex, so it must only post.
   struct Inbox {
-    std::function<void(News)> deliver;
-    News unsent;
+    std::function<void(Delivery)> deliver;
+    Delivery unsent;
   };
 
   // ---- For a client
@@ -107,15 +107,15 @@ class Shortcut {
     std::shared_ptr<Inbox> inbox;
   };
 
-  News& UnsentOf(const Listener& listener) {
-    News& news = listener.inbox->unsent;
-    if (news.answers.empty() && news.events.empty()) filled_.push_back(listener.inbox);
-    return news;
+  Delivery& UnsentOf(const Listener& listener) {
+    Delivery& delivery = listener.inbox->unsent;
+    if (delivery.answers.empty() && delivery.events.empty()) filled_.push_back(listener.inbox);
+    return delivery;
   }
 
   std::mutex mutex_;
   absl::flat_hash_map<SessionId, Listener> sessions_;
-  std::vector<std::shared_ptr<Inbox>> filled_;  // the inboxes that have unsent news
+  std::vector<std::shared_ptr<Inbox>> filled_;  // the inboxes that have an unsent delivery
   std::atomic<bool> is_wanted_ = false;
   std::atomic<std::uint64_t> early_ = 0;
 };

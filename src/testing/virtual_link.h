@@ -1,4 +1,4 @@
-// A link for the replicated backend on the virtual network: the remote client in a simulation.
+// A link for the remote backend on the virtual network: the remote client in a simulation.
 #ifndef TENURE_TESTING_VIRTUAL_LINK_H_
 #define TENURE_TESTING_VIRTUAL_LINK_H_
 

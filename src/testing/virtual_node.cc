@@ -8,7 +8,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "backends/local/local_backend.h"
-#include "backends/remote/replicated.h"
+#include "backends/remote/remote_backend.h"
 #include "member/member.h"
 #include "tenure/testing/world.h"
 #include "testing/virtual_link.h"
@@ -52,7 +52,7 @@ absl::StatusOr<Coordinator> VirtualNode::Open(TextArg uri, CoordinatorOptions op
     return absl::InvalidArgumentError(absl::StrCat(
         "'", uri, "' is not a coordinator in a simulation: use memory: or tenure://n1:1,n2:1"));
   }
-  backends::ReplicatedOptions backend;
+  backends::RemoteBackendOptions backend;
   backend.endpoints = absl::StrSplit(members, ',');
   backend.log_record = options.log_record;
   backend.seed = 0;
@@ -60,7 +60,7 @@ absl::StatusOr<Coordinator> VirtualNode::Open(TextArg uri, CoordinatorOptions op
   // A shared_ptr that does not own the loop, because the node does.
   const std::shared_ptr<Loop> loop(std::shared_ptr<void>(), &this->loop());
   return Coordinator(
-      backends::NewReplicatedBackend(loop, VirtualLinks(world.network_handle, *this), backend),
+      backends::NewRemoteBackend(loop, VirtualLinks(world.network_handle, *this), backend),
       std::move(options));
 }
 

@@ -11,13 +11,13 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "tests/backends/replicated_fixture.h"
+#include "tests/backends/remote_backend_fixture.h"
 #include "tests/support/status.h"
 
 namespace tenure::backends {
 namespace {
 
-class ClusterLinkTest : public ReplicatedTest {
+class ClusterLinkTest : public RemoteBackendTest {
  protected:
   using Outcome = std::optional<absl::StatusOr<Reply>>;
 

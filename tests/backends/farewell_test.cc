@@ -1,5 +1,5 @@
 // Tests that a coordinator closes its sessions before its destructor returns. Unlike in the other
-// tests of the replicated backend, the Loop has a real thread.
+// tests of the remote backend, the Loop has a real thread.
 #include <gtest/gtest.h>
 
 #include <atomic>
@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "backends/remote/replicated.h"
+#include "backends/remote/remote_backend.h"
 #include "machine/codec.h"
 #include "tenure/coordinator.h"
 #include "tenure/link.h"
@@ -77,8 +77,7 @@ Coordinator ConnectToFakeMember(const std::shared_ptr<Loop>& loop, std::atomic<i
   const auto links = [raw = loop.get(), closes](const std::string&, LinkSink* sink) {
     return std::make_unique<FakeMemberLink>(raw, sink, closes);
   };
-  return Coordinator(
-      NewReplicatedBackend(loop, links, {.endpoints = {"a:1"}, .linger = kPatience}));
+  return Coordinator(NewRemoteBackend(loop, links, {.endpoints = {"a:1"}, .linger = kPatience}));
 }
 
 // The last handles are dropped while a callback still runs and holds the session. The session must

@@ -1,4 +1,4 @@
-// In the replicated backend, renewals and releases overtake queued calls. Other calls keep their
+// In the remote backend, renewals and releases overtake queued calls. Other calls keep their
 // order.
 #include <gtest/gtest.h>
 
@@ -6,12 +6,12 @@
 #include <string>
 #include <variant>
 
-#include "tests/backends/replicated_fixture.h"
+#include "tests/backends/remote_backend_fixture.h"
 
 namespace tenure::backends {
 namespace {
 
-class CallQueueTest : public ReplicatedTest {
+class CallQueueTest : public RemoteBackendTest {
  protected:
   static constexpr std::size_t kInFlightMax = 8192;
   static constexpr std::size_t kCalls = kInFlightMax + 100;

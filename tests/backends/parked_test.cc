@@ -3,14 +3,14 @@
 #include <vector>
 
 #include "client/waiting/waking_group.h"
-#include "tests/backends/replicated_fixture.h"
+#include "tests/backends/remote_backend_fixture.h"
 
 namespace tenure::backends {
 namespace {
 
 using client_internal::WakingGroup;
 
-class ParkedTest : public ReplicatedTest {
+class ParkedTest : public RemoteBackendTest {
  protected:
   ParkedTest() {
     Start(GetLock{"first"});

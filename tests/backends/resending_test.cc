@@ -1,4 +1,4 @@
-// Which calls the replicated backend resends, and which it fails.
+// Which calls the remote backend resends, and which it fails.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "protocol/refusals.h"
-#include "tests/backends/replicated_fixture.h"
+#include "tests/backends/remote_backend_fixture.h"
 #include "tests/support/status.h"
 
 namespace tenure::backends {
@@ -15,7 +15,7 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
-TEST_F(ReplicatedTest, CallsBeyondPendingLimitAreRefusedExceptReleases) {
+TEST_F(RemoteBackendTest, CallsBeyondPendingLimitAreRefusedExceptReleases) {
   MakeBackend({.calls_max = 10});
   std::vector<std::optional<absl::StatusOr<Reply>>> outcomes(14);
   for (int i = 0; i < 11; ++i) Call(AcquireLock{.name = "x"}, &outcomes[i]);
@@ -33,7 +33,7 @@ TEST_F(ReplicatedTest, CallsBeyondPendingLimitAreRefusedExceptReleases) {
 
 // A new leader's refusal says nothing about the request that was sent to the earlier leader.
 // "Nothing happened" would be wrong: that acquire may still be granted, without its caller knowing.
-TEST_F(ReplicatedTest, RefusedResendIsRetriedOrUncertainBecauseFirstSendMayHaveRun) {
+TEST_F(RemoteBackendTest, RefusedResendIsRetriedOrUncertainBecauseFirstSendMayHaveRun) {
   std::optional<absl::StatusOr<Reply>> insists, version, once;
   Call(AcquireLock{.name = "x"}, &insists, {.timeout = absl::Seconds(10)});
   Call(AcquireLock{.name = "y"}, &version, {.timeout = absl::Seconds(10)});
@@ -59,7 +59,7 @@ TEST_F(ReplicatedTest, RefusedResendIsRetriedOrUncertainBecauseFirstSendMayHaveR
   EXPECT_OK(*insists);
 }
 
-TEST_F(ReplicatedTest, ReleaseIsResentWhenLeaderIsOverloaded) {
+TEST_F(RemoteBackendTest, ReleaseIsResentWhenLeaderIsOverloaded) {
   std::optional<absl::StatusOr<Reply>> acquire, release;
   Call(AcquireLock{.name = "x"}, &acquire);
   Call(ReleaseLock{.name = "x", .token = 1}, &release);
@@ -76,7 +76,7 @@ TEST_F(ReplicatedTest, ReleaseIsResentWhenLeaderIsOverloaded) {
   EXPECT_OK(*release);
 }
 
-TEST_F(ReplicatedTest, EachReplyResendsOneCallThatWasPushedBackAndAReleaseGoesFirst) {
+TEST_F(RemoteBackendTest, EachReplyResendsOneCallThatWasPushedBackAndAReleaseGoesFirst) {
   std::vector<std::optional<absl::StatusOr<Reply>>> outcomes(51);
   for (int i = 0; i < 50; ++i) Call(GetLock{"x"}, &outcomes[i]);
   Call(ReleaseLock{.name = "x", .token = 1}, &outcomes[50]);
@@ -106,7 +106,7 @@ TEST_F(ReplicatedTest, EachReplyResendsOneCallThatWasPushedBackAndAReleaseGoesFi
   Settle();
 }
 
-TEST_F(ReplicatedTest, RenewalThatWasPushedBackIsResentBeforeEarlierReleases) {
+TEST_F(RemoteBackendTest, RenewalThatWasPushedBackIsResentBeforeEarlierReleases) {
   std::vector<std::optional<absl::StatusOr<Reply>>> outcomes(21);
   for (int i = 0; i < 20; ++i) Call(ReleaseLock{.name = "x", .token = 1}, &outcomes[i]);
   Call(RenewSession{1}, &outcomes[20], {.retry = false});
@@ -125,7 +125,7 @@ TEST_F(ReplicatedTest, RenewalThatWasPushedBackIsResentBeforeEarlierReleases) {
   world_.RunFor(absl::Seconds(10));
 }
 
-TEST_F(ReplicatedTest, CallWithInsistOptionIsResentOnOverloadUntilItsDeadline) {
+TEST_F(RemoteBackendTest, CallWithInsistOptionIsResentOnOverloadUntilItsDeadline) {
   std::optional<absl::StatusOr<Reply>> late, insists;
   Call(AcquireLock{.name = "x"}, &insists, {.timeout = absl::Seconds(60), .insist = true});
   Call(AcquireLock{.name = "y"}, &late, {.timeout = absl::Seconds(1), .insist = true});
@@ -146,7 +146,7 @@ TEST_F(ReplicatedTest, CallWithInsistOptionIsResentOnOverloadUntilItsDeadline) {
   EXPECT_OK(*insists);
 }
 
-TEST_F(ReplicatedTest, RefusalIsNotGivenAsTheReasonOfATimeoutAfterTheLeaderServesAgain) {
+TEST_F(RemoteBackendTest, RefusalIsNotGivenAsTheReasonOfATimeoutAfterTheLeaderServesAgain) {
   for (const Refusal refusal : {Refusal::kOverloaded, Refusal::kDenied, Refusal::kInvalid}) {
     std::optional<absl::StatusOr<Reply>> refused, served, late;
     Call(AcquireLock{.name = "x"}, &refused);
@@ -163,7 +163,7 @@ TEST_F(ReplicatedTest, RefusalIsNotGivenAsTheReasonOfATimeoutAfterTheLeaderServe
 }
 
 // A session takes the status of a wait that times out from Trouble().
-TEST_F(ReplicatedTest, RefusalThatConcernsOneRequestIsNoTroubleForOthers) {
+TEST_F(RemoteBackendTest, RefusalThatConcernsOneRequestIsNoTroubleForOthers) {
   const std::pair<Operation, Refusal> cases[] = {
       {InitCluster{}, Refusal::kOverloaded},         {ChangeMembers{}, Refusal::kOverloaded},
       {ReadBackup{}, Refusal::kOverloaded},          {AcquireLock{.name = "x"}, Refusal::kDenied},
@@ -179,7 +179,7 @@ TEST_F(ReplicatedTest, RefusalThatConcernsOneRequestIsNoTroubleForOthers) {
   }
 }
 
-TEST_F(ReplicatedTest, RefusalThatConcernsOneRequestExplainsItsOwnTimeout) {
+TEST_F(RemoteBackendTest, RefusalThatConcernsOneRequestExplainsItsOwnTimeout) {
   std::optional<absl::StatusOr<Reply>> init;
   Call(InitCluster{}, &init, {.timeout = absl::Milliseconds(80), .insist = true});
   FakeLink* const link = AwaitConnected("a:1");
@@ -188,7 +188,7 @@ TEST_F(ReplicatedTest, RefusalThatConcernsOneRequestExplainsItsOwnTimeout) {
   EXPECT_EQ(init->status().code(), absl::StatusCode::kResourceExhausted) << init->status();
 }
 
-TEST_F(ReplicatedTest, OwnRefusalExplainsATimeoutBeforeThatOfAnotherCall) {
+TEST_F(RemoteBackendTest, OwnRefusalExplainsATimeoutBeforeThatOfAnotherCall) {
   std::optional<absl::StatusOr<Reply>> other, read;
   Call(AcquireLock{.name = "x"}, &other);
   FakeLink* const link = AwaitConnected("a:1");
@@ -200,7 +200,7 @@ TEST_F(ReplicatedTest, OwnRefusalExplainsATimeoutBeforeThatOfAnotherCall) {
   EXPECT_EQ(read->status().code(), absl::StatusCode::kUnavailable) << read->status();
 }
 
-TEST_F(ReplicatedTest, DeniedRenewalIsTroubleForOthers) {
+TEST_F(RemoteBackendTest, DeniedRenewalIsTroubleForOthers) {
   std::optional<absl::StatusOr<Reply>> renewal;
   Call(RenewSession{}, &renewal);
   FakeLink* const link = AwaitConnected("a:1");
@@ -209,7 +209,7 @@ TEST_F(ReplicatedTest, DeniedRenewalIsTroubleForOthers) {
 }
 
 // An overloaded leader still serves renewals and releases.
-TEST_F(ReplicatedTest, RefusalRemainsTheReasonUntilEveryRefusedCallIsServed) {
+TEST_F(RemoteBackendTest, RefusalRemainsTheReasonUntilEveryRefusedCallIsServed) {
   std::optional<absl::StatusOr<Reply>> first, second, release;
   Call(AcquireLock{.name = "x"}, &first, {.timeout = absl::Seconds(60), .insist = true});
   Call(AcquireLock{.name = "y"}, &second, {.timeout = absl::Seconds(60), .insist = true});
@@ -233,7 +233,7 @@ TEST_F(ReplicatedTest, RefusalRemainsTheReasonUntilEveryRefusedCallIsServed) {
 
 // `owner` stands for the object that CallOptions::wanted points to. In real use, that object is
 // destroyed when the call's session ends, or when opening the session is abandoned.
-TEST_F(ReplicatedTest, CallThatIsNoLongerWantedIsCancelledInsteadOfResent) {
+TEST_F(RemoteBackendTest, CallThatIsNoLongerWantedIsCancelledInsteadOfResent) {
   std::optional<absl::StatusOr<Reply>> left, kept;
   auto owner = std::make_shared<int>();
   Call(AcquireLock{.name = "x"}, &left, {.timeout = absl::InfiniteDuration(), .wanted = owner});
@@ -255,7 +255,7 @@ TEST_F(ReplicatedTest, CallThatIsNoLongerWantedIsCancelledInsteadOfResent) {
 
 // The release's first, unanswered send may have taken effect before the session ended. So the
 // caller must get an uncertain error instead of kSessionEnded.
-TEST_F(ReplicatedTest, SessionEndedAnswerToResentReleaseIsUncertain) {
+TEST_F(RemoteBackendTest, SessionEndedAnswerToResentReleaseIsUncertain) {
   std::vector<std::optional<absl::StatusOr<Reply>>> outcomes(2);
   Command command;
   command.sequence = 1;
@@ -285,7 +285,7 @@ TEST_F(ReplicatedTest, SessionEndedAnswerToResentReleaseIsUncertain) {
 
 // Unlike for a release, kSessionEnded is a definite result here: any leadership that the first send
 // won ended with the session.
-TEST_F(ReplicatedTest, SessionEndedAnswerToResentCampaignIsReturnedAsDefinite) {
+TEST_F(RemoteBackendTest, SessionEndedAnswerToResentCampaignIsReturnedAsDefinite) {
   Command command;
   command.sequence = 1;
   command.operation = Campaign{.name = "x"};
@@ -303,7 +303,7 @@ TEST_F(ReplicatedTest, SessionEndedAnswerToResentCampaignIsReturnedAsDefinite) {
   EXPECT_EQ((*outcome)->code, ReplyCode::kSessionEnded);
 }
 
-TEST_F(ReplicatedTest, CallIsResentWhenMemberAnswersThatItsOutcomeIsUncertain) {
+TEST_F(RemoteBackendTest, CallIsResentWhenMemberAnswersThatItsOutcomeIsUncertain) {
   std::optional<absl::StatusOr<Reply>> outcome;
   Call(AcquireLock{.name = "x"}, &outcome);
   FakeLink* const link = AwaitConnected("a:1");
@@ -314,7 +314,7 @@ TEST_F(ReplicatedTest, CallIsResentWhenMemberAnswersThatItsOutcomeIsUncertain) {
   EXPECT_OK(*outcome);
 }
 
-TEST_F(ReplicatedTest, PermanentErrorsAreReturnedWithoutRetry) {
+TEST_F(RemoteBackendTest, PermanentErrorsAreReturnedWithoutRetry) {
   std::optional<absl::StatusOr<Reply>> invalid, version, garbage;
   Call(AcquireLock{.name = "x"}, &invalid);
   Call(AcquireLock{.name = "x"}, &version);

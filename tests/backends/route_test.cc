@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "raft/prng.h"
-#include "tests/backends/replicated_fixture.h"
+#include "tests/backends/remote_backend_fixture.h"
 #include "tests/support/status.h"
 
 namespace tenure::backends {

@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "tests/backends/replicated_fixture.h"
+#include "tests/backends/remote_backend_fixture.h"
 
 namespace tenure::backends {
 namespace {
@@ -21,7 +21,7 @@ using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 using ::testing::Pair;
 
-class ShortcutTest : public ReplicatedTest {
+class ShortcutTest : public RemoteBackendTest {
  protected:
   static constexpr SessionId kSession = 5;
 

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "backends/remote/replicated.h"
+#include "backends/remote/remote_backend.h"
 #include "machine/codec.h"
 #include "tenure/coordinator.h"
 #include "tenure/mutex.h"
@@ -40,7 +40,7 @@ class ClientCutOffFromLeader : public ::testing::Test {
   void Coordinate(testing::VirtualNode& machine, Coordinator* coordinator) {
     std::vector<std::string> endpoints;
     for (int i = 0; i < cluster_.size(); ++i) endpoints.push_back(cluster_.address(i));
-    *coordinator = Coordinator(backends::NewReplicatedBackend(
+    *coordinator = Coordinator(backends::NewRemoteBackend(
         std::shared_ptr<Loop>(std::shared_ptr<void>(), &machine.loop()),
         testing::VirtualLinks(world_, machine),
         {.endpoints = std::move(endpoints), .linger = absl::ZeroDuration()}));

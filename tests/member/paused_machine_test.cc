@@ -8,7 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "backends/remote/replicated.h"
+#include "backends/remote/remote_backend.h"
 #include "tenure/coordinator.h"
 #include "tenure/mutex.h"
 #include "tenure/session.h"
@@ -33,11 +33,11 @@ TEST(PausedMachine, HolderLearnsOfItsLostLockFromTheCluster) {
     cluster.StartAll();
     ASSERT_TRUE(cluster.AwaitConverged());
     testing::VirtualNode& machine = world.AddNode("client");
-    backends::ReplicatedOptions options{.linger = absl::ZeroDuration()};
+    backends::RemoteBackendOptions options{.linger = absl::ZeroDuration()};
     for (int i = 0; i < cluster.size(); ++i) options.endpoints.push_back(cluster.address(i));
-    Coordinator coordinator(backends::NewReplicatedBackend(
-        std::shared_ptr<Loop>(std::shared_ptr<void>(), &machine.loop()),
-        testing::VirtualLinks(world, machine), options));
+    Coordinator coordinator(
+        backends::NewRemoteBackend(std::shared_ptr<Loop>(std::shared_ptr<void>(), &machine.loop()),
+                                   testing::VirtualLinks(world, machine), options));
     std::optional<absl::StatusOr<LockGuard>> guard;
     coordinator.mutex("x").Lock({}, [&](absl::StatusOr<LockGuard> g) { guard = std::move(g); });
     ASSERT_TRUE(world.RunUntil([&] { return guard.has_value(); }, absl::Seconds(5)));

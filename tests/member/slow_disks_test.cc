@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "backends/remote/replicated.h"
+#include "backends/remote/remote_backend.h"
 #include "tenure/coordinator.h"
 #include "tenure/mutex.h"
 #include "tenure/session.h"
@@ -28,7 +28,7 @@ class SlowDisks : public ::testing::TestWithParam<std::tuple<int, int>> {
     std::vector<std::string> endpoints;
     for (int i = 0; i < cluster_.size(); ++i) endpoints.push_back(cluster_.address(i));
     testing::VirtualNode& machine = world_.AddNode("client");
-    coordinator_ = Coordinator(backends::NewReplicatedBackend(
+    coordinator_ = Coordinator(backends::NewRemoteBackend(
         std::shared_ptr<Loop>(std::shared_ptr<void>(), &machine.loop()),
         testing::VirtualLinks(world_, machine),
         {.endpoints = std::move(endpoints), .linger = absl::ZeroDuration()}));

@@ -14,7 +14,7 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
-using Told = CauseTracker::News;
+using Told = CauseTracker::Step;
 
 Instant AtSecond(int second) { return Instant() + absl::Seconds(second); }
 

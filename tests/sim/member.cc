@@ -75,7 +75,7 @@ Member::Member(Scene& scene, Members& all, int number)
   options.disk.latency_max = scene.plan.DiskLatencyMax(number);
   options.turn_cost = scene.plan.member_turn_cost;
   machine_ = &scene.world.AddNode(name_, options);
-  overheard_->deliver = [this](const Shortcut::News& news) {
+  overheard_->deliver = [this](const Shortcut::Delivery& news) {
     for (const Shortcut::Answer& answer : news.answers) {
       scene_.NotifyInvariants(
           [&](Invariant& each) { each.OnPassedOn(name_, answer.session, answer.sequence); });

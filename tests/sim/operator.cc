@@ -21,12 +21,12 @@ Operator::Operator(Scene& scene, Members& members)
       machine_(scene.world.AddNode("op")),
       loop_(std::make_shared<MortalLoop>(machine_.loop())) {
   if (!scene.plan.On(Fault::kMembers)) return;
-  backends::ReplicatedOptions options;
+  backends::RemoteBackendOptions options;
   options.endpoints = members.endpoints();
   options.linger = absl::ZeroDuration();
   options.seed = 1 + scene_.world.RandomBelow(1u << 30);
-  coordinator_ = Coordinator(backends::NewReplicatedBackend(
-      loop_, testing::VirtualLinks(scene_.world, machine_), options));
+  coordinator_ = Coordinator(
+      backends::NewRemoteBackend(loop_, testing::VirtualLinks(scene_.world, machine_), options));
 }
 
 Operator::~Operator() {

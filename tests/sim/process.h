@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "backends/remote/replicated.h"
+#include "backends/remote/remote_backend.h"
 #include "tenure/idempotency.h"
 #include "testing/virtual_link.h"
 #include "tests/sim/clients.h"
@@ -67,15 +67,15 @@ class Process {
         machine_(*all.slots_[number].machine),
         alive_(std::make_shared<bool>(true)),
         loop_(std::make_shared<MortalLoop>(machine_.loop())) {
-    backends::ReplicatedOptions options;
+    backends::RemoteBackendOptions options;
     options.endpoints = all.members_.endpoints();
     options.linger = absl::ZeroDuration();
     options.seed = 1 + scene_.world.RandomBelow(1u << 30);
     auto backend =
-        backends::NewReplicatedBackend(loop_,
-                                       DistantLinks(*loop_, all.slots_[number].set_up,
-                                                    testing::VirtualLinks(scene_.world, machine_)),
-                                       options);
+        backends::NewRemoteBackend(loop_,
+                                   DistantLinks(*loop_, all.slots_[number].set_up,
+                                                testing::VirtualLinks(scene_.world, machine_)),
+                                   options);
     if (number < scene_.plan.clients_with_member) {
       const int member = number % all.members_.size();
       backends::UseShortcut(*backend, all.members_.shortcut(member));

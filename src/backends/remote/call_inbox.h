@@ -1,4 +1,4 @@
-// The calls that wait for the Loop of a replicated backend.
+// The calls that wait for the Loop of a remote backend.
 #ifndef TENURE_BACKENDS_REMOTE_CALL_INBOX_H_
 #define TENURE_BACKENDS_REMOTE_CALL_INBOX_H_
 

@@ -13,7 +13,7 @@
 #include "backends/remote/known_cluster.h"
 #include "backends/remote/link_errors.h"
 #include "backends/remote/member_connection.h"
-#include "backends/remote/replicated.h"
+#include "backends/remote/remote_backend.h"
 #include "backends/remote/route.h"
 #include "base/threads/require_thread.h"
 #include "tenure/buffer_pool.h"
@@ -35,7 +35,7 @@ class ClusterLink final : private MemberConnection::Owner {
     // True while a request is in flight that must not be sent again on another connection.
     virtual bool HasUnrepeatableRequest() = 0;
     // True while a request is in flight that was first sent on an earlier connection.
-    virtual bool HasInheritedRequest() = 0;
+    virtual bool HasResentRequest() = 0;
     // True if a member at its client limit would keep this client: it has a session, or only reads.
     virtual bool MayUseReserve() = 0;
 
@@ -53,7 +53,7 @@ class ClusterLink final : private MemberConnection::Owner {
     ~User() = default;
   };
 
-  ClusterLink(Loop* loop, LinkFactory factory, const ReplicatedOptions& options, User* user);
+  ClusterLink(Loop* loop, LinkFactory factory, const RemoteBackendOptions& options, User* user);
 
   // True if requests for any member may be sent.
   bool connected() const { return current_ != nullptr; }
@@ -99,7 +99,7 @@ class ClusterLink final : private MemberConnection::Owner {
 
   void OnGreeted(MemberConnection& connection) override;
   void OnMessage(MemberConnection& connection, ServerMessage message,
-                 const MemberConnection::News& news) override;
+                 const MemberConnection::Signals& signals) override;
   void OnClosed(MemberConnection& connection, absl::Status why) override;
 
   void WatchCurrent(Instant now);
@@ -132,7 +132,7 @@ class ClusterLink final : private MemberConnection::Owner {
 
   Loop* const loop_;
   const LinkFactory factory_;
-  const ReplicatedOptions options_;
+  const RemoteBackendOptions options_;
   User& user_;
   KnownCluster cluster_;
   EndpointCheck endpoint_check_{&cluster_, options_.log_record};

@@ -32,7 +32,7 @@ class EndpointCheck final : private MemberConnection::Owner {
 
  private:
   void OnGreeted(MemberConnection& connection) override;
-  void OnMessage(MemberConnection&, ServerMessage, const MemberConnection::News&) override {}
+  void OnMessage(MemberConnection&, ServerMessage, const MemberConnection::Signals&) override {}
   void OnClosed(MemberConnection& connection, absl::Status /*why*/) override {
     asking_.erase(std::string(connection.address()));
   }

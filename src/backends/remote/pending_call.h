@@ -1,4 +1,4 @@
-// One call of a replicated backend, from Backend::Call to its answer.
+// One call of a remote backend, from Backend::Call to its answer.
 #ifndef TENURE_BACKENDS_REMOTE_PENDING_CALL_H_
 #define TENURE_BACKENDS_REMOTE_PENDING_CALL_H_
 
@@ -53,7 +53,7 @@ struct CallState {
   bool may_have_happened() const { return changes && (unresolved || in_flight); }
 };
 struct PendingCall : CallState {
-  ClientRequest request;  // ReplicatedEngine::Start sets request.id
+  ClientRequest request;  // RemoteEngine::Start sets request.id
 };
 using PendingPtr = std::unique_ptr<PendingCall>;
 

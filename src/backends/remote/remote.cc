@@ -12,7 +12,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
-#include "backends/remote/replicated.h"
+#include "backends/remote/remote_backend.h"
 #include "base/host_port.h"
 #include "base/sha256.h"
 
@@ -60,11 +60,11 @@ absl::StatusOr<Coordinator> OpenRemote(std::shared_ptr<Loop> loop, LinkFactory l
   if (!cluster.ok()) return cluster.status();
   if (absl::Status runs = loop->status(); !runs.ok()) return runs;
   // The seed is only for jitter, so that clients do not all reconnect at once after a fail-over.
-  const backends::ReplicatedOptions replicated = {.endpoints = std::move(options.endpoints),
-                                                  .cluster = *cluster,
-                                                  .seed = std::random_device()(),
-                                                  .log_record = options.coordinator.log_record};
-  return Coordinator(backends::NewReplicatedBackend(std::move(loop), std::move(links), replicated),
+  const backends::RemoteBackendOptions replicated = {.endpoints = std::move(options.endpoints),
+                                                     .cluster = *cluster,
+                                                     .seed = std::random_device()(),
+                                                     .log_record = options.coordinator.log_record};
+  return Coordinator(backends::NewRemoteBackend(std::move(loop), std::move(links), replicated),
                      std::move(options.coordinator));
 }
 

@@ -198,14 +198,14 @@ void WaitWatch::TellLog() {
   const std::vector<Condition> causes = CausesFor(log_, TroubleForLog());
   // The end of the waiting is logged only after the cluster has said that it can grant.
   if (causes.empty() ? in_doubt_ || !backend_->Trouble().ok() : !IsLogConcerned()) return;
-  const CauseTracker::News news = log_.tracker.Update(causes, backend_->loop().Now());
+  const CauseTracker::Step news = log_.tracker.Update(causes, backend_->loop().Now());
   sessions_->set_outage_is_logged(log_.tracker.is_open());
-  if (news == CauseTracker::News::kEnded) {
+  if (news == CauseTracker::Step::kEnded) {
     sessions_->log()(
         {.message = absl::StrCat(role_.empty() ? "" : "its ", "calls no longer have to wait"),
          .fields = {{"event", "calls_served"}}});
   }
-  if (news != CauseTracker::News::kReport) return;
+  if (news != CauseTracker::Step::kReport) return;
   const Condition& cause = causes.front();
   std::string line =
       absl::StrCat(role_, role_.empty() ? "" : ", and its ", "calls have to wait: ", cause.message);
@@ -220,7 +220,7 @@ void WaitWatch::TellSubscribers() {
     if (each == nullptr || each->checks < kChecksToLast) continue;
     const std::vector<Condition> causes =
         CausesFor(each->listener, backend_->TroubleOf(each->subject));
-    if (each->listener.tracker.Update(causes, backend_->loop().Now()) != CauseTracker::News::kNone)
+    if (each->listener.tracker.Update(causes, backend_->loop().Now()) != CauseTracker::Step::kNone)
       each->report(causes.empty() ? nullptr : &causes.front());
   }
 }

@@ -80,7 +80,7 @@ class JobCore : public std::enable_shared_from_this<JobCore> {
   void OnOutcome(bool has_failed, Instant kept_until);
   // Reopens a failed tick if an operator has forgotten its key.
   absl::Status WatchFailure();
-  absl::Status Hold(const AttemptPtr& attempt);
+  absl::Status RunAttempt(const AttemptPtr& attempt);
   absl::StatusOr<bool> IsSuperseded();
   void WarnOfKeysAhead(std::vector<absl::Time> keys);
   absl::Status Store(Attempt& attempt, const absl::StatusOr<std::string>& result);

@@ -122,14 +122,14 @@ absl::Status JobCore::RunTick() {
     ReportSkipped(tick_.due);
   if (begun->state != Begun::State::kStarted) return absl::OkStatus();
   const auto attempt = std::make_shared<Attempt>(std::move(begun->attempt));
-  const absl::Status held = Hold(attempt);
+  const absl::Status ran = RunAttempt(attempt);
   // Abandon here, and wait for the answer. The destructor would do so in the background, but the
   // process may be about to exit.
   if (attempt->Valid()) attempt->Abandon(TickKeys::kTimeout).IgnoreError();
-  return held;
+  return ran;
 }
 
-absl::Status JobCore::Hold(const AttemptPtr& attempt) {
+absl::Status JobCore::RunAttempt(const AttemptPtr& attempt) {
   const bool has_begun = !attempt->recovery_point().empty();
   std::uint32_t runs = TickKeys::RunsIn(attempt->recovery_point());
   if (runs >= options_.runs_max) {

@@ -97,9 +97,9 @@ class Recovery final : private Part {
   // The same for members that this member's log does not name.
   std::string WhyLogIsStale() const;
   // What the others say of members with a newer log that do not answer this member themselves.
-  std::vector<HeardLog> Hearsay() const;
+  std::vector<HeardLog> ReportedLogs() const;
   // The part of it that forbids a recovery, if there is one.
-  std::optional<HeardLog> ForbiddingHearsay() const;
+  std::optional<HeardLog> NewerReportedLog() const;
   std::string AdviceOn(const HeardLog& newer) const;
   bool IsNamedLost(const std::string& name) const;
   std::string AdviceToLookAt(const std::string& name) const;

@@ -28,7 +28,7 @@ constexpr int kRecoveryTimeoutHeartbeats = 50;
 // Members that this one does not know need this long after its start to connect and to call.
 constexpr int kCallersHeartbeats = 25;
 // A member that was stopped just before the request counts as silent within this time.
-constexpr int kHearsayHeartbeats = PeerTable::kAnswersSteps + 10;
+constexpr int kReportedLogHeartbeats = PeerTable::kAnswersSteps + 10;
 
 Statement StatementOf(const HeardLog& heard) {
   return {.who = {heard.name, 0}, .says = {.address = heard.address}};
@@ -150,7 +150,7 @@ std::string Recovery::WhyLogIsStale() const {
   return "";
 }
 
-std::vector<HeardLog> Recovery::Hearsay() const {
+std::vector<HeardLog> Recovery::ReportedLogs() const {
   const std::uint64_t since = asking_.has_value() ? asking_->who_runs : 0;
   std::vector<HeardLog> all;
   for (const std::string& name : OtherNames()) {
@@ -164,9 +164,9 @@ std::vector<HeardLog> Recovery::Hearsay() const {
   return all;
 }
 
-std::optional<HeardLog> Recovery::ForbiddingHearsay() const {
+std::optional<HeardLog> Recovery::NewerReportedLog() const {
   std::optional<HeardLog> silent;
-  for (const HeardLog& heard : Hearsay()) {
+  for (const HeardLog& heard : ReportedLogs()) {
     if (heard.answers) return heard;
     // A silent member that this log names forbids it anyway (NotHeardYet).
     if (!IsNamedLost(heard.name) && !members_.HasName(heard.name)) silent = heard;
@@ -232,8 +232,8 @@ void Recovery::Advance() {
   if (!Now().Reached(asking.since)) return;
   if (IsAt(Asking::Stage::kWaits)) AskWhoRuns();
   if (std::string why = WhyLogIsStale(); !why.empty()) return EndRecovery(why);
-  const std::optional<HeardLog> newer = ForbiddingHearsay();
-  if (newer.has_value() && Now().Reached(asking.since + kHearsayHeartbeats * heartbeat()))
+  const std::optional<HeardLog> newer = NewerReportedLog();
+  if (newer.has_value() && Now().Reached(asking.since + kReportedLogHeartbeats * heartbeat()))
     return EndRecovery(AdviceOn(*newer));
   if (IsAt(Asking::Stage::kAsksWhoRuns) && !newer.has_value() && NotHeardYet().empty())
     AskToAgree();
@@ -311,7 +311,7 @@ Statement Recovery::Newest() const {
     most = LogEnd::Of(says);
     best = *answer;
   }
-  for (const HeardLog& heard : Hearsay()) {
+  for (const HeardLog& heard : ReportedLogs()) {
     if (!heard.answers || LogEnd::Of(heard) <= most) continue;
     most = LogEnd::Of(heard);
     best = StatementOf(heard);
@@ -344,7 +344,7 @@ conditions::RecoveryAdvice Recovery::Advice() const {
       return {.member = name, .other_cluster = answer->cluster};
     }
   }
-  for (const HeardLog& heard : Hearsay()) {
+  for (const HeardLog& heard : ReportedLogs()) {
     if (!heard.answers && !std::ranges::contains(silent, heard.name)) silent.push_back(heard.name);
   }
   const bool was_removed = FindName(core().configuration().voters, self().name) == nullptr &&

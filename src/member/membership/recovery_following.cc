@@ -108,7 +108,7 @@ std::optional<Condition> Recovery::Conflict(Instant now) const {
 }
 
 void Recovery::ReportConflict(Condition what) {
-  if (conflict_log_.Update({what}, Now()) == CauseTracker::News::kReport)
+  if (conflict_log_.Update({what}, Now()) == CauseTracker::Step::kReport)
     Log(LogLevel::kError, what.message, {{"event", "clusters_conflict"}});
   conflict_ = std::move(what);
   conflict_at_ = Now();

@@ -24,7 +24,7 @@ bool MajorityVotes(const raft::Configuration& configuration) {
 
 bool AnotherMayLive(const MemberView& host) {
   return host.peers().AnswerOfLivingCluster(host.Now()).has_value() ||
-         host.StrangerInList().has_value();
+         host.WrongPeerInList().has_value();
 }
 
 absl::StatusOr<machine::Genesis> GenesisOfRestored(const MemberView& host) {
@@ -41,8 +41,8 @@ absl::StatusOr<machine::Genesis> GenesisOfRestored(const MemberView& host) {
 std::optional<Condition> ObstacleToRestore(const MemberView& host) {
   if (const auto other = host.peers().AnswerOfLivingCluster(host.Now()))
     return conditions::RestoreAwaitsOtherCluster(other->who.name, other->cluster);
-  if (const auto stranger = host.StrangerInList())
-    return conditions::RestoreAwaitsStranger(stranger->first, stranger->second);
+  if (const auto wrong = host.WrongPeerInList())
+    return conditions::RestoreAwaitsWrongPeer(wrong->first, wrong->second);
   const raft::Configuration& configuration = host.core()->configuration();
   if (MajorityVotes(configuration)) {
     const absl::Status can_begin = GenesisOfRestored(host).status();
@@ -111,7 +111,7 @@ void RestoredStart::ProposeIfReady(std::int64_t stamp_ns) {
     first_term_ = 0;
     const std::optional<Condition> why =
         genesis.ok() ? ObstacleToRestore(host_) : conditions::RestoreCannotBegin(genesis.status());
-    if (why.has_value() && log_.Update({*why}, Now()) == CauseTracker::News::kReport)
+    if (why.has_value() && log_.Update({*why}, Now()) == CauseTracker::Step::kReport)
       Log(LogLevel::kWarning, why->message, {{"event", "restore_waits"}});
     return;
   }

@@ -55,7 +55,7 @@ void TroubleLog::LogLeaderless(std::vector<Condition> why) {
       !conditions::IsSameCause(std::exchange(last_advice_, why.front()), why.front())) {
     leaderless_ = {};
   }
-  if (leaderless_.Update(why, Now()) != CauseTracker::News::kReport) return;
+  if (leaderless_.Update(why, Now()) != CauseTracker::Step::kReport) return;
   leaderless_due_ = Now() + kDelay;
   const std::string line = conditions::MessageOf(why);
   if (has_core() && members_.removal().IsOutside()) {
@@ -88,7 +88,7 @@ void TroubleLog::LogOutages() {
     }
     Outage& outage = outages_.try_emplace(name, Outage{Now()}).first->second;
     if (Now().Reached(outage.since + kDelay) &&
-        outage.log.Update({*why}, Now()) == CauseTracker::News::kReport) {
+        outage.log.Update({*why}, Now()) == CauseTracker::Step::kReport) {
       Log(LogLevel::kWarning, why->message, {{"event", "peer_unreachable"}, {"peer", name}});
     }
   }
@@ -112,10 +112,10 @@ std::optional<Condition> TroubleLog::LeaderChanges(Instant now) const {
 void TroubleLog::LogLeaderChanges() {
   std::vector<Condition> why;
   conditions::Append(why, LeaderChanges(Now()));
-  const CauseTracker::News news = leader_changes_.Update(why, Now());
-  if (news == CauseTracker::News::kReport)
+  const CauseTracker::Step news = leader_changes_.Update(why, Now());
+  if (news == CauseTracker::Step::kReport)
     Log(LogLevel::kWarning, conditions::MessageOf(why), {{"event", "leader_changes_often"}});
-  if (news == CauseTracker::News::kEnded)
+  if (news == CauseTracker::Step::kEnded)
     Log(LogLevel::kInfo, "no new leader was elected for a minute", {{"event", "leader_stable"}});
 }
 

@@ -19,22 +19,22 @@ namespace tenure {
 // Tracks one trouble, such as "there is no leader". Not thread-safe.
 class CauseTracker {
  public:
-  enum class News : std::uint8_t { kNone, kReport, kEnded };
+  enum class Step : std::uint8_t { kNone, kReport, kEnded };
 
   CauseTracker() = default;
   explicit CauseTracker(absl::Duration repeat_after) : repeat_after_(repeat_after) {}
 
   // `causes` are the present ones. None: the trouble is over.
-  News Update(absl::Span<const Condition> causes, Instant now) {
-    if (causes.empty()) return std::exchange(reported_, {}).empty() ? News::kNone : News::kEnded;
+  Step Update(absl::Span<const Condition> causes, Instant now) {
+    if (causes.empty()) return std::exchange(reported_, {}).empty() ? Step::kNone : Step::kEnded;
     std::erase_if(reported_, [now](const Reported& each) { return now.Reached(each.repeat_at); });
     const auto is_present = [causes](const Reported& each) {
       return std::ranges::equal(each.causes, causes, conditions::IsSameCause);
     };
     if (reported_.size() == kReportsMax || std::ranges::any_of(reported_, is_present))
-      return News::kNone;
+      return Step::kNone;
     reported_.push_back({{causes.begin(), causes.end()}, now + repeat_after_});
-    return News::kReport;
+    return Step::kReport;
   }
 
   // Whether a cause was reported, and the end was not.

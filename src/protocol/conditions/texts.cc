@@ -493,7 +493,7 @@ Condition RestoreAwaitsOtherCluster(Text peer, const ClusterId& other) {
              "only then start them with their data moved aside")};
 }
 
-Condition RestoreAwaitsStranger(Text peer, const absl::Status& why) {
+Condition RestoreAwaitsWrongPeer(Text peer, const absl::Status& why) {
   return {Kind::kRestoreWaits,
           peer,
           {Code(why)},

@@ -105,7 +105,7 @@ Condition ForeignEndpoint(Text endpoint, const ClusterId& other, const ClusterId
 // ---- A restored cluster that has not begun
 
 Condition RestoreAwaitsOtherCluster(Text peer, const ClusterId& other);
-Condition RestoreAwaitsStranger(Text peer, const absl::Status& why);
+Condition RestoreAwaitsWrongPeer(Text peer, const absl::Status& why);
 Condition RestoreAwaitsMajority(Names absent);
 Condition RestoreAwaitsEmptyPeer(Text peer);
 Condition RestoreCannotBegin(const absl::Status& why);

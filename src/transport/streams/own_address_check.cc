@@ -66,12 +66,12 @@ void OwnAddressCheck::OnClosed(const absl::Status& why) {
   warnings_.clear();
   if (absl::IsFailedPrecondition(why) && !has_arrived_)
     warnings_.push_back(conditions::AddressTaken(self_.id.name, self_.address));
-  const CauseTracker::News news = log_.Update(warnings_, loop_->Now());
-  if (news == CauseTracker::News::kReport) {
+  const CauseTracker::Step news = log_.Update(warnings_, loop_->Now());
+  if (news == CauseTracker::Step::kReport) {
     sink_->OnLog({.level = LogRecord::Level::kWarning,
                   .message = warnings_.front().message,
                   .fields = {{"event", "address_taken"}, {"address", self_.address}}});
-  } else if (news == CauseTracker::News::kEnded) {
+  } else if (news == CauseTracker::Step::kEnded) {
     sink_->OnLog({.message = "no other process answers at its address any more",
                   .fields = {{"event", "address_freed"}, {"address", self_.address}}});
   }

@@ -21,12 +21,12 @@ void ClientCertificateWatch::Check(Instant now) {
   std::vector<Condition> why;
   if (const std::string fault = Fault(); !fault.empty())
     why.push_back(conditions::ClientCertificateExpires(tls_->files().cert, fault));
-  const CauseTracker::News news = tracker_.Update(why, now);
-  if (news == CauseTracker::News::kReport) {
+  const CauseTracker::Step news = tracker_.Update(why, now);
+  if (news == CauseTracker::Step::kReport) {
     log_({.level = LogRecord::Level::kWarning,
           .message = why.front().message,
           .fields = {{"event", "client_certificate_expires"}, {"path", tls_->files().cert}}});
-  } else if (news == CauseTracker::News::kEnded) {
+  } else if (news == CauseTracker::Step::kEnded) {
     log_({.message = "the client has a new certificate",
           .fields = {{"event", "client_certificate_renewed"}, {"path", tls_->files().cert}}});
   }

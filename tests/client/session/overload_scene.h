@@ -18,7 +18,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "backends/remote/replicated.h"
+#include "backends/remote/remote_backend.h"
 #include "client/fixture.h"
 #include "client/session/costly_transport.h"
 #include "member/member.h"

@@ -11,7 +11,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "backends/remote/replicated.h"
+#include "backends/remote/remote_backend.h"
 #include "machine/codec.h"
 #include "tenure/coordinator.h"
 #include "tenure/election.h"
@@ -156,11 +156,11 @@ class LostRulesCallerTest : public LostRulesTest, public ::testing::WithParamInt
   }
   void Connect() {
     if (GetParam()) world_.network().SetLinks("client", cluster_.address(leader_), false);
-    coordinator_ = Coordinator(backends::NewReplicatedBackend(
-        std::shared_ptr<Loop>(std::shared_ptr<void>(), &machine_.loop()),
-        testing::VirtualLinks(world_, machine_),
-        {.endpoints = {cluster_.address(Other(cluster_, leader_))},
-         .linger = absl::ZeroDuration()}));
+    coordinator_ = Coordinator(
+        backends::NewRemoteBackend(std::shared_ptr<Loop>(std::shared_ptr<void>(), &machine_.loop()),
+                                   testing::VirtualLinks(world_, machine_),
+                                   {.endpoints = {cluster_.address(Other(cluster_, leader_))},
+                                    .linger = absl::ZeroDuration()}));
     bool opened = false;
     coordinator_.OpenSession({.ttl = absl::Seconds(10)}, [&](absl::StatusOr<tenure::Session> s) {
       opened = s.ok();

@@ -37,7 +37,7 @@ class EarlyRepliesTest : public ::testing::Test, private NodeObserver {
     follower_ = Other(*cluster_, leader_);
     port_ = Caller::Port(*cluster_, leader_);
     session_ = OpenSessionOn(*port_, kTtl, 1);
-    inbox_->deliver = [this](const Shortcut::News& news) {
+    inbox_->deliver = [this](const Shortcut::Delivery& news) {
       for (const Shortcut::Answer& answer : news.answers) answered_.push_back(answer.sequence);
       for (const Shortcut::Events& batch : news.events)
         events_.insert(events_.end(), batch.events.begin(), batch.events.end());

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
-#include "backends/remote/replicated.h"
+#include "backends/remote/remote_backend.h"
 #include "machine/codec.h"
 #include "tenure/coordinator.h"
 #include "tenure/mutex.h"
@@ -29,7 +29,7 @@ class GreeterTest : public ::testing::Test {
   // Acquires the lock through a client that is given only the address of n1.
   void Lock() {
     if (!std::exchange(opened_, true)) {
-      coordinator_ = Coordinator(backends::NewReplicatedBackend(
+      coordinator_ = Coordinator(backends::NewRemoteBackend(
           std::shared_ptr<Loop>(std::shared_ptr<void>(), &client_.loop()),
           testing::VirtualLinks(world_, client_),
           {.endpoints = {cluster_.address(0)}, .linger = absl::ZeroDuration()}));

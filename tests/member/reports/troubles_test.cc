@@ -12,7 +12,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/string_view.h"
-#include "backends/remote/replicated.h"
+#include "backends/remote/remote_backend.h"
 #include "client/core/error_log.h"
 #include "client/core/wait_watch.h"
 #include "machine/codec.h"
@@ -63,7 +63,7 @@ class TroublesTest : public ::testing::Test {
           record.fields, " ",
           [](std::string* text, const LogRecord::Field& field) { *text += field.value; }));
     };
-    return Coordinator(backends::NewReplicatedBackend(
+    return Coordinator(backends::NewRemoteBackend(
                            std::shared_ptr<Loop>(std::shared_ptr<void>(), &machine.loop()),
                            testing::VirtualLinks(world_, machine),
                            {.endpoints = {"n1:1", "n2:1", "n3:1"}, .linger = absl::ZeroDuration()}),

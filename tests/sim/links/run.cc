@@ -9,7 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "backends/remote/replicated.h"
+#include "backends/remote/remote_backend.h"
 #include "tenure/testing/world.h"
 #include "testing/virtual_link.h"
 #include "tests/sim/distant_link.h"
@@ -105,8 +105,8 @@ class Scene {
     world_.network().SetLinks(NameOf(process.host), kNowhere, false);
     const absl::Duration distance =
         kind == Kind::kDistant ? Within(kDistanceMax) : absl::ZeroDuration();
-    backends::ReplicatedOptions options{.linger = absl::ZeroDuration(),
-                                        .seed = world_.RandomBelow(1U << 30)};
+    backends::RemoteBackendOptions options{.linger = absl::ZeroDuration(),
+                                           .seed = world_.RandomBelow(1U << 30)};
     for (Host member = 0; member < members_; ++member) {
       options.endpoints.push_back(MemberAddressOf(member));
       healthy_.Delay(process.host, member, distance / 2);
@@ -115,7 +115,7 @@ class Scene {
     if (kind == Kind::kBalanced) options.endpoints = {kBalancer};
     const std::shared_ptr<Loop> loop(std::shared_ptr<void>(), &process.node->loop());
     process.coordinator = Coordinator(
-        backends::NewReplicatedBackend(loop, LinksOf(process, 2 * distance), options),
+        backends::NewRemoteBackend(loop, LinksOf(process, 2 * distance), options),
         {.session = {.label = NameOf(process.host)}, .seed = 1 + world_.RandomBelow(1U << 30)});
     if (world_.Chance(0.3)) KeepBusy(process);
   }

@@ -1,7 +1,7 @@
-// A fixture that runs the replicated backend on simulated time, over fake links. The test plays the
+// A fixture that runs the remote backend on simulated time, over fake links. The test plays the
 // members.
-#ifndef TENURE_TESTS_BACKENDS_REPLICATED_FIXTURE_H_
-#define TENURE_TESTS_BACKENDS_REPLICATED_FIXTURE_H_
+#ifndef TENURE_TESTS_BACKENDS_REMOTE_BACKEND_FIXTURE_H_
+#define TENURE_TESTS_BACKENDS_REMOTE_BACKEND_FIXTURE_H_
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -15,7 +15,7 @@
 
 #include "absl/status/status.h"
 #include "backends/remote/member_connection.h"
-#include "backends/remote/replicated.h"
+#include "backends/remote/remote_backend.h"
 #include "machine/codec.h"
 #include "tenure/errors.h"
 #include "tenure/link.h"
@@ -64,19 +64,19 @@ struct FakeLink final : Link {
   std::size_t sends = 0;                    // the number of Send() calls, without greetings
 };
 
-class ReplicatedTest : public ::testing::Test {
+class RemoteBackendTest : public ::testing::Test {
  protected:
-  ReplicatedTest() { MakeBackend({}); }
-  ~ReplicatedTest() override {
+  RemoteBackendTest() { MakeBackend({}); }
+  ~RemoteBackendTest() override {
     backend_ = nullptr;
     world_.RunFor(absl::Seconds(1));
     EXPECT_TRUE(links_.empty()) << "a link outlived its backend";
   }
 
-  void MakeBackend(ReplicatedOptions options) {
+  void MakeBackend(RemoteBackendOptions options) {
     if (options.endpoints.empty()) options.endpoints = {"a:1", "b:1", "c:1"};
     options.linger = absl::ZeroDuration();
-    backend_ = NewReplicatedBackend(
+    backend_ = NewRemoteBackend(
         std::shared_ptr<Loop>(std::shared_ptr<void>(), &node_.loop()),
         [this](const std::string& address, LinkSink* sink) {
           return std::make_unique<FakeLink>(address, sink, &links_);
@@ -171,4 +171,4 @@ inline std::string Event(SessionId session, Revision revision) {
 
 }  // namespace tenure::backends
 
-#endif  // TENURE_TESTS_BACKENDS_REPLICATED_FIXTURE_H_
+#endif  // TENURE_TESTS_BACKENDS_REMOTE_BACKEND_FIXTURE_H_

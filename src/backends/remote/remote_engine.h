@@ -1,7 +1,7 @@
-// The part of a replicated backend that runs on its Loop: the pending calls, and the listeners for
+// The part of a remote backend that runs on its Loop: the pending calls, and the listeners for
 // sessions' events.
-#ifndef TENURE_BACKENDS_REMOTE_REPLICATED_ENGINE_H_
-#define TENURE_BACKENDS_REMOTE_REPLICATED_ENGINE_H_
+#ifndef TENURE_BACKENDS_REMOTE_REMOTE_ENGINE_H_
+#define TENURE_BACKENDS_REMOTE_REMOTE_ENGINE_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -17,7 +17,7 @@
 #include "backends/remote/cluster_link.h"
 #include "backends/remote/overtaken.h"
 #include "backends/remote/pending_call.h"
-#include "backends/remote/replicated.h"
+#include "backends/remote/remote_backend.h"
 #include "backends/remote/send_queue.h"
 #include "base/numbered_table.h"
 #include "base/threads/require_thread.h"
@@ -40,10 +40,10 @@ constexpr inline std::uint64_t kListenBit = std::uint64_t{1} << 63;
 // Only a limited number of calls are in flight, and the others wait in the SendQueue. A renewal
 // never waits there. That is safe: a renewal has no sequence number, and acknowledges only commands
 // that are answered or will not be sent again.
-class ReplicatedEngine final : private ClusterLink::User,
-                               public std::enable_shared_from_this<ReplicatedEngine> {
+class RemoteEngine final : private ClusterLink::User,
+                           public std::enable_shared_from_this<RemoteEngine> {
  public:
-  ReplicatedEngine(Loop* loop, LinkFactory factory, const ReplicatedOptions& options);
+  RemoteEngine(Loop* loop, LinkFactory factory, const RemoteBackendOptions& options);
 
   // Returns an empty call for Start(). Reuses the last finished call's object, to save an
   // allocation.
@@ -88,7 +88,7 @@ class ReplicatedEngine final : private ClusterLink::User,
     return queue_.in_flight() > 0 || !listen_requests_.empty() || overtaken_.has_replies();
   }
   bool HasUnrepeatableRequest() override;
-  bool HasInheritedRequest() override;
+  bool HasResentRequest() override;
   bool MayUseReserve() override;
   void OnConnected() override;
   void OnMessage(ServerMessage message) override;
@@ -123,9 +123,9 @@ class ReplicatedEngine final : private ClusterLink::User,
     calls_.ForEach([&visit](const PendingPtr& call) { visit(*call); });
   }
 
-  // ---- replicated_engine_shortcut.cc
+  // ---- remote_engine_shortcut.cc
   void IndexCall(const PendingCall& call);
-  void OnShortcut(Shortcut::News news);
+  void OnShortcut(Shortcut::Delivery delivery);
   // False if the answer is left to the leader.
   bool OnEarlyAnswer(Shortcut::Answer& answer, TurnBudget& budget);
   // Returns how many of the events were new and taken.
@@ -154,7 +154,7 @@ class ReplicatedEngine final : private ClusterLink::User,
   void FinishTimedOut(const PendingCall& call);
 
   Loop* const loop_;
-  const ReplicatedOptions options_;
+  const RemoteBackendOptions options_;
 
   NumberedTable<PendingPtr> calls_;
   std::uint64_t last_call_ = 0;   // ids are never reused, so a late answer matches no newer call
@@ -207,4 +207,4 @@ class ReplicatedEngine final : private ClusterLink::User,
 
 }  // namespace tenure::backends
 
-#endif  // TENURE_BACKENDS_REMOTE_REPLICATED_ENGINE_H_
+#endif  // TENURE_BACKENDS_REMOTE_REMOTE_ENGINE_H_

@@ -2,7 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "tests/backends/replicated_fixture.h"
+#include "tests/backends/remote_backend_fixture.h"
 #include "tests/support/status.h"
 
 namespace tenure::backends {
@@ -11,7 +11,7 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
-TEST_F(ReplicatedTest, CallIsResentToLeaderNamedInFollowersRefusal) {
+TEST_F(RemoteBackendTest, CallIsResentToLeaderNamedInFollowersRefusal) {
   std::optional<absl::StatusOr<Reply>> outcome;
   Call(AcquireLock{.name = "x"}, &outcome);
   FakeLink* const follower = AwaitConnected("a:1");
@@ -25,7 +25,7 @@ TEST_F(ReplicatedTest, CallIsResentToLeaderNamedInFollowersRefusal) {
   EXPECT_EQ((*outcome)->revision, 7u);
 }
 
-TEST_F(ReplicatedTest, KeepsTryingMembersWhileThereIsNoLeader) {
+TEST_F(RemoteBackendTest, KeepsTryingMembersWhileThereIsNoLeader) {
   std::optional<absl::StatusOr<Reply>> outcome;
   Call(AcquireLock{.name = "x"}, &outcome);
   for (const char* address : {"a:1", "b:1", "c:1", "a:1"}) {
@@ -39,7 +39,7 @@ TEST_F(ReplicatedTest, KeepsTryingMembersWhileThereIsNoLeader) {
   EXPECT_OK(*outcome);
 }
 
-TEST_F(ReplicatedTest, FirstLeaderHintIsFollowedWithoutBackoffEvenAfterLongSearch) {
+TEST_F(RemoteBackendTest, FirstLeaderHintIsFollowedWithoutBackoffEvenAfterLongSearch) {
   std::optional<absl::StatusOr<Reply>> outcome;
   Call(AcquireLock{.name = "x"}, &outcome);
   for (const char* address : {"a:1", "b:1", "c:1", "a:1", "b:1", "c:1", "a:1"}) {
@@ -56,7 +56,7 @@ TEST_F(ReplicatedTest, FirstLeaderHintIsFollowedWithoutBackoffEvenAfterLongSearc
   EXPECT_OK(*outcome);
 }
 
-TEST_F(ReplicatedTest, MembersThatNameEachOtherCauseNoBusyLoop) {
+TEST_F(RemoteBackendTest, MembersThatNameEachOtherCauseNoBusyLoop) {
   MakeBackend({.endpoints = {"a:1", "b:1"}});
   std::optional<absl::StatusOr<Reply>> outcome;
   Call(AcquireLock{.name = "x"}, &outcome, {.timeout = absl::Seconds(30)});
@@ -73,7 +73,7 @@ TEST_F(ReplicatedTest, MembersThatNameEachOtherCauseNoBusyLoop) {
 
 // The error contains a member's message, and its address exactly once. A member that lacks a
 // leader says more than one that is gone.
-TEST_F(ReplicatedTest, TimeoutErrorContainsAddressAndTheMostTellingMessage) {
+TEST_F(RemoteBackendTest, TimeoutErrorContainsAddressAndTheMostTellingMessage) {
   std::optional<absl::StatusOr<Reply>> outcome;
   Call(GetLock{.name = "x"}, &outcome, {.timeout = absl::Milliseconds(100)});
   FakeLink* const link = AwaitConnected("a:1");
@@ -97,7 +97,7 @@ TEST_F(ReplicatedTest, TimeoutErrorContainsAddressAndTheMostTellingMessage) {
 }
 
 // Refused clients must not flood a member that is at its client limit.
-TEST_F(ReplicatedTest, ClientRejectedByLeaderAtClientLimitBacksOffAndGetsReason) {
+TEST_F(RemoteBackendTest, ClientRejectedByLeaderAtClientLimitBacksOffAndGetsReason) {
   std::optional<absl::StatusOr<Reply>> outcome;
   bool full = true;
   int refused = 0;
@@ -134,7 +134,7 @@ TEST_F(ReplicatedTest, ClientRejectedByLeaderAtClientLimitBacksOffAndGetsReason)
   EXPECT_OK(*outcome);
 }
 
-TEST_F(ReplicatedTest, LostConnectionResendsOnlyRetryableCalls) {
+TEST_F(RemoteBackendTest, LostConnectionResendsOnlyRetryableCalls) {
   std::optional<absl::StatusOr<Reply>> acquire, renew;
   Call(AcquireLock{.name = "x"}, &acquire);
   Call(RenewSession{.attempt = 1}, &renew, {.retry = false});
@@ -154,7 +154,7 @@ TEST_F(ReplicatedTest, LostConnectionResendsOnlyRetryableCalls) {
   EXPECT_OK(*acquire);
 }
 
-class RequestBatchingTest : public ReplicatedTest {
+class RequestBatchingTest : public RemoteBackendTest {
  protected:
   // Connects the client by making and answering one call. Returns the link, with no request in
   // flight.
@@ -207,7 +207,7 @@ TEST_F(RequestBatchingTest, BatchIsSentOnceItHoldsHalfOfUnansweredRequestsOrAfte
 }
 
 // Several batches let the member work on the first requests while the client still produces more.
-TEST_F(ReplicatedTest, ManyRequestsOfOneTurnAreSentInSeveralBatches) {
+TEST_F(RemoteBackendTest, ManyRequestsOfOneTurnAreSentInSeveralBatches) {
   constexpr std::size_t kCalls = 1000;
   std::optional<absl::StatusOr<Reply>> first;
   Call(AcquireLock{.name = "x"}, &first);
@@ -236,7 +236,7 @@ TEST_F(ReplicatedTest, ManyRequestsOfOneTurnAreSentInSeveralBatches) {
 // Calls that are resent to a new leader must keep their order, so that they join a lock's queue in
 // that order. The test first answers some earlier calls out of order. That would expose a backend
 // that stores calls in reused slots and resends them in slot order.
-TEST_F(ReplicatedTest, ResentCallsKeepTheirOrder) {
+TEST_F(RemoteBackendTest, ResentCallsKeepTheirOrder) {
   std::vector<std::optional<absl::StatusOr<Reply>>> earlier(5);
   for (auto& outcome : earlier) Call(AcquireLock{.name = "x"}, &outcome);
   FakeLink* const first = AwaitConnected("a:1");
@@ -279,7 +279,7 @@ TEST_F(ReplicatedTest, ResentCallsKeepTheirOrder) {
   Settle();
 }
 
-TEST_F(ReplicatedTest, TimeoutIsRetrySafeIfNoChangeWasSentAndUncertainOtherwise) {
+TEST_F(RemoteBackendTest, TimeoutIsRetrySafeIfNoChangeWasSentAndUncertainOtherwise) {
   std::optional<absl::StatusOr<Reply>> unsent;
   Call(AcquireLock{.name = "x"}, &unsent, {.timeout = absl::Milliseconds(100)});
   ASSERT_TRUE(world_.RunUntil([&] { return unsent.has_value(); }, absl::Seconds(1)));
@@ -304,7 +304,7 @@ TEST_F(ReplicatedTest, TimeoutIsRetrySafeIfNoChangeWasSentAndUncertainOtherwise)
   EXPECT_THAT(std::string(change->status().message()), HasSubstr("a:1: it does not answer"));
 }
 
-TEST_F(ReplicatedTest, LateAnswerToTimedOutCallIsNotGivenToALaterCall) {
+TEST_F(RemoteBackendTest, LateAnswerToTimedOutCallIsNotGivenToALaterCall) {
   std::optional<absl::StatusOr<Reply>> first, second;
   Call(AcquireLock{.name = "x"}, &first, {.timeout = absl::Milliseconds(50)});
   FakeLink* const link = AwaitConnected("a:1");
@@ -318,7 +318,7 @@ TEST_F(ReplicatedTest, LateAnswerToTimedOutCallIsNotGivenToALaterCall) {
   EXPECT_EQ((*second)->revision, 2u);
 }
 
-TEST_F(ReplicatedTest, ClientSwitchesToAnotherMemberWhenItsMemberStaysSilent) {
+TEST_F(RemoteBackendTest, ClientSwitchesToAnotherMemberWhenItsMemberStaysSilent) {
   std::optional<absl::StatusOr<Reply>> outcome;
   Call(AcquireLock{.name = "x"}, &outcome, {.timeout = absl::Seconds(10)});
   AwaitConnected("a:1");  // silent from now on, as if paused
@@ -331,7 +331,7 @@ TEST_F(ReplicatedTest, ClientSwitchesToAnotherMemberWhenItsMemberStaysSilent) {
 
 // A leader hint has led to b, which is also next in the endpoint list. Trying the silent b again
 // would double the fail-over time, and a lock's holder could lose its lease.
-TEST_F(ReplicatedTest, ClientTriesOtherMembersBeforeItRetriesSilentLeader) {
+TEST_F(RemoteBackendTest, ClientTriesOtherMembersBeforeItRetriesSilentLeader) {
   std::optional<absl::StatusOr<Reply>> outcome;
   Call(AcquireLock{.name = "x"}, &outcome, {.timeout = absl::Seconds(10)});
   AwaitConnected("a:1", "b:1");
@@ -345,7 +345,7 @@ TEST_F(ReplicatedTest, ClientTriesOtherMembersBeforeItRetriesSilentLeader) {
   EXPECT_OK(*outcome);
 }
 
-TEST_F(ReplicatedTest, ListenerResumesAfterLastEventOnFailOver) {
+TEST_F(RemoteBackendTest, ListenerResumesAfterLastEventOnFailOver) {
   const auto sink = std::make_shared<RecordingSink>();
   backend_->Listen(4, 10, sink);
   Settle();
@@ -369,7 +369,7 @@ TEST_F(ReplicatedTest, ListenerResumesAfterLastEventOnFailOver) {
   EXPECT_THAT(sink->revisions, ElementsAre(11, 13, 15));
 }
 
-TEST_F(ReplicatedTest, StatusRequestStaysOnFollowerDespiteLeaderHint) {
+TEST_F(RemoteBackendTest, StatusRequestStaysOnFollowerDespiteLeaderHint) {
   std::optional<absl::StatusOr<Reply>> outcome;
   Call(GetStatus{}, &outcome);
   FakeLink* const link = AwaitConnected("a:1", "leader:9");
@@ -380,7 +380,7 @@ TEST_F(ReplicatedTest, StatusRequestStaysOnFollowerDespiteLeaderHint) {
   EXPECT_OK(*outcome);
 }
 
-TEST_F(ReplicatedTest, ShutdownFailsPendingAndLaterCalls) {
+TEST_F(RemoteBackendTest, ShutdownFailsPendingAndLaterCalls) {
   std::optional<absl::StatusOr<Reply>> sent, read, after;
   Call(AcquireLock{.name = "x"}, &sent, {.timeout = absl::InfiniteDuration()});
   Call(GetLock{.name = "x"}, &read, {.timeout = absl::InfiniteDuration()});
@@ -398,7 +398,7 @@ TEST_F(ReplicatedTest, ShutdownFailsPendingAndLaterCalls) {
   EXPECT_EQ(after->status().code(), absl::StatusCode::kCancelled);
 }
 
-TEST_F(ReplicatedTest, ShutdownCancelsCallThatWasNeverSent) {
+TEST_F(RemoteBackendTest, ShutdownCancelsCallThatWasNeverSent) {
   std::optional<absl::StatusOr<Reply>> unsent;
   Call(AcquireLock{.name = "x"}, &unsent, {.timeout = absl::InfiniteDuration()});
   backend_->Shutdown();
@@ -407,7 +407,7 @@ TEST_F(ReplicatedTest, ShutdownCancelsCallThatWasNeverSent) {
   EXPECT_EQ(unsent->status().code(), absl::StatusCode::kCancelled);
 }
 
-TEST_F(ReplicatedTest, CallbackMayDropTheLastReferenceToTheBackend) {
+TEST_F(RemoteBackendTest, CallbackMayDropTheLastReferenceToTheBackend) {
   std::optional<absl::StatusOr<Reply>> other;
   Command command;
   command.operation = AcquireLock{.name = "x"};

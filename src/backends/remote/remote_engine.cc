@@ -1,4 +1,4 @@
-#include "backends/remote/replicated_engine.h"
+#include "backends/remote/remote_engine.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -74,11 +74,10 @@ absl::StatusOr<Reply> AnswerTo(const PendingCall& call, const ClientReply& reply
 
 }  // namespace
 
-ReplicatedEngine::ReplicatedEngine(Loop* loop, LinkFactory factory,
-                                   const ReplicatedOptions& options)
+RemoteEngine::RemoteEngine(Loop* loop, LinkFactory factory, const RemoteBackendOptions& options)
     : loop_(loop), options_(options), cluster_(loop, std::move(factory), options, this) {}
 
-void ReplicatedEngine::Start(PendingPtr call) {
+void RemoteEngine::Start(PendingPtr call) {
   RequireOnLoop(*loop_);
   absl::Status refused;
   if (stopped_ || draining_) {
@@ -118,7 +117,7 @@ void ReplicatedEngine::Start(PendingPtr call) {
   }
 }
 
-void ReplicatedEngine::Listen(SessionId session, Revision after, std::shared_ptr<EventSink> sink) {
+void RemoteEngine::Listen(SessionId session, Revision after, std::shared_ptr<EventSink> sink) {
   if (stopped_) return sink->OnShutdown();
   Listener& listener = listeners_[session];
   if (listener.request != 0) listen_requests_.erase(listener.request);
@@ -131,7 +130,7 @@ void ReplicatedEngine::Listen(SessionId session, Revision after, std::shared_ptr
   }
 }
 
-void ReplicatedEngine::Unlisten(SessionId session) {
+void RemoteEngine::Unlisten(SessionId session) {
   RequireOnLoop(*loop_);
   const auto it = listeners_.find(session);
   if (it == listeners_.end()) return;
@@ -145,24 +144,24 @@ void ReplicatedEngine::Unlisten(SessionId session) {
   }
 }
 
-Route::Demand::Needs ReplicatedEngine::needs() const {
+Route::Demand::Needs RemoteEngine::needs() const {
   if (!listeners_.empty() || calls_.size() > member_calls_) return Route::Demand::Needs::kLeader;
   return calls_.empty() ? Route::Demand::Needs::kNothing : Route::Demand::Needs::kAnyMember;
 }
 
-bool ReplicatedEngine::HasUnrepeatableRequest() {
+bool RemoteEngine::HasUnrepeatableRequest() {
   bool found = false;
   ForEachCall([&](const PendingCall& call) { found |= call.in_flight && !call.retry; });
   return found;
 }
 
-bool ReplicatedEngine::HasInheritedRequest() {
+bool RemoteEngine::HasResentRequest() {
   bool found = false;
   ForEachCall([&](const PendingCall& call) { found |= call.in_flight && call.unresolved; });
   return found || !listen_requests_.empty();
 }
 
-bool ReplicatedEngine::MayUseReserve() {
+bool RemoteEngine::MayUseReserve() {
   if (!listeners_.empty() || HasReservedRequest()) return true;
   bool writes = false;
   ForEachCall([&](const PendingCall& call) { writes |= call.request.kind == RequestKind::kWrite; });
@@ -171,7 +170,7 @@ bool ReplicatedEngine::MayUseReserve() {
 
 // Sends the listen requests first. They name the client's sessions, and a member at its client
 // limit still admits clients that have sessions.
-void ReplicatedEngine::OnConnected() {
+void RemoteEngine::OnConnected() {
   pushed_back_.clear();
   if (cluster_.reaches_leader()) {
     for (auto& [session, listener] : listeners_) SendListen(session, &listener);
@@ -182,20 +181,20 @@ void ReplicatedEngine::OnConnected() {
 }
 
 // A report waits behind the callbacks before it, and the replies after it wait for the report.
-void ReplicatedEngine::Report(SessionId session, absl::AnyInvocable<void(EventSink&)> report) {
+void RemoteEngine::Report(SessionId session, absl::AnyInvocable<void(EventSink&)> report) {
   const auto it = listeners_.find(session);
   if (it == listeners_.end()) return;
   callbacks_.Add(*loop_,
                  [sink = it->second.sink, report = std::move(report)]() mutable { report(*sink); });
 }
 
-void ReplicatedEngine::ReportPostponed(const PendingCall& call) {
+void RemoteEngine::ReportPostponed(const PendingCall& call) {
   Report(call.session, [sequence = call.sequence](EventSink& sink) { sink.OnPostponed(sequence); });
 }
 
 // Marks the calls in flight as possibly executed, unless `none_ran`. They are resent on the next
 // connection, which may reveal the outcome. Those that must not be retried fail with kUnknown.
-void ReplicatedEngine::OnDisconnected(bool none_ran) {
+void RemoteEngine::OnDisconnected(bool none_ran) {
   unsent_ = 0;
   queue_.Clear();
   pushed_back_.clear();
@@ -223,13 +222,13 @@ void ReplicatedEngine::OnDisconnected(bool none_ran) {
 // The cluster refuses this client's certificate or token. Fails the pending calls, except reserved
 // ones (such as renewals and releases) and those with an unknown outcome. Those keep trying,
 // because the certificate or token may be replaced before their deadline.
-void ReplicatedEngine::OnRefused(const absl::Status& why) {
+void RemoteEngine::OnRefused(const absl::Status& why) {
   ForEachCall([&](const PendingCall& call) {
     if (!call.request.reserved && !call.may_have_happened()) Finish(call, why);
   });
 }
 
-void ReplicatedEngine::OnMessage(ServerMessage message) {
+void RemoteEngine::OnMessage(ServerMessage message) {
   const auto self = shared_from_this();
   TurnBudget budget(*loop_);
   bool not_leader = false;
@@ -247,7 +246,7 @@ void ReplicatedEngine::OnMessage(ServerMessage message) {
 // Prefetches the two calls after `id` into the processor's cache, while the callback of `id` runs.
 // With hundreds of calls in flight, a call has left the cache when its reply comes, and replies
 // mostly come in order.
-void ReplicatedEngine::PrefetchAfter(std::uint64_t id) const {
+void RemoteEngine::PrefetchAfter(std::uint64_t id) const {
   if (const PendingPtr& later = calls_.Find(id + 2)) {
     Prefetch<sizeof(PendingCall)>(later.get());
   }
@@ -256,7 +255,7 @@ void ReplicatedEngine::PrefetchAfter(std::uint64_t id) const {
   }
 }
 
-void ReplicatedEngine::OnReply(const ClientReply& reply, TurnBudget& budget) {
+void RemoteEngine::OnReply(const ClientReply& reply, TurnBudget& budget) {
   if ((reply.id & kListenBit) != 0) return OnListenReply(reply);
   const PendingPtr& found = calls_.Find(reply.id);
   // Ignores a late reply, such as to a call that has timed out or that the shortcut has answered.
@@ -272,13 +271,13 @@ void ReplicatedEngine::OnReply(const ClientReply& reply, TurnBudget& budget) {
   Complete(call, reply, budget);
 }
 
-void ReplicatedEngine::OnServed(bool refused) {
+void RemoteEngine::OnServed(bool refused) {
   cluster_.OnServed();
   // An earlier refusal no longer explains a timeout, unless another refused call still waits.
   if (refused_ == (refused ? 1u : 0u)) cluster_.ForgetRefusal();
 }
 
-void ReplicatedEngine::Complete(PendingCall& call, const ClientReply& reply, TurnBudget& budget) {
+void RemoteEngine::Complete(PendingCall& call, const ClientReply& reply, TurnBudget& budget) {
   if (reply.reply.size() >= kLongReplyBytes) queue_.OnLongReply(reply.reply.size());
   PendingPtr finished = Extract(reply.id);
   if (!pushed_back_.empty()) ResendPushedBack();
@@ -293,7 +292,7 @@ void ReplicatedEngine::Complete(PendingCall& call, const ClientReply& reply, Tur
 }
 
 // Keeps the refusal as the reason for later timeouts.
-void ReplicatedEngine::NoteRefusal(PendingCall& call, const ClientReply& reply) {
+void RemoteEngine::NoteRefusal(PendingCall& call, const ClientReply& reply) {
   const std::string message = absl::StrCat(cluster_.address(), ": ", reply.message);
   absl::Status refusal =
       reply.refusal == Refusal::kOverloaded
@@ -308,7 +307,7 @@ void ReplicatedEngine::NoteRefusal(PendingCall& call, const ClientReply& reply) 
   }
 }
 
-void ReplicatedEngine::OnRefusal(PendingCall& call, const ClientReply& reply) {
+void RemoteEngine::OnRefusal(PendingCall& call, const ClientReply& reply) {
   NoteRefusal(call, reply);
   call.was_pushed_back = reply.refusal == Refusal::kOverloaded && MeansFullQueue(reply.message);
   switch (reply.refusal) {
@@ -351,14 +350,14 @@ void ReplicatedEngine::OnRefusal(PendingCall& call, const ClientReply& reply) {
 }
 
 // A push-back fails no call. A renewal waits for no other call: a tick resends it.
-void ReplicatedEngine::OnPushedBack(PendingCall& call) {
+void RemoteEngine::OnPushedBack(PendingCall& call) {
   call.resend_in_ticks = kOverloadTicks;
   if (!call.renews) pushed_back_.insert(ResendRankOf(call));
   Report(call.session,
          [sequence = call.sequence](EventSink& sink) { sink.OnPushedBack(sequence); });
 }
 
-void ReplicatedEngine::OnListenReply(const ClientReply& reply) {
+void RemoteEngine::OnListenReply(const ClientReply& reply) {
   const auto it = listen_requests_.find(reply.id);
   if (it == listen_requests_.end()) return;
   Listener& listener = listeners_[it->second];
@@ -369,7 +368,7 @@ void ReplicatedEngine::OnListenReply(const ClientReply& reply) {
   listener.confirmed = reply.refusal == Refusal::kNone || reply.refusal == Refusal::kDenied;
 }
 
-void ReplicatedEngine::OnEventOrHint(const std::string& bytes, TurnBudget& budget) {
+void RemoteEngine::OnEventOrHint(const std::string& bytes, TurnBudget& budget) {
   absl::StatusOr<SessionEvent> event = machine::DecodeEvent(bytes);
   if (!event.ok()) {
     const std::optional<machine::Hint> hint = machine::DecodeHint(bytes);
@@ -379,7 +378,7 @@ void ReplicatedEngine::OnEventOrHint(const std::string& bytes, TurnBudget& budge
   OnEvent(*std::move(event), budget);
 }
 
-bool ReplicatedEngine::OnEvent(SessionEvent event, TurnBudget& budget) {
+bool RemoteEngine::OnEvent(SessionEvent event, TurnBudget& budget) {
   const auto it = listeners_.find(event.session);
   if (it == listeners_.end() || event.revision <= it->second.after) return false;
   it->second.after = event.revision;
@@ -395,7 +394,7 @@ bool ReplicatedEngine::OnEvent(SessionEvent event, TurnBudget& budget) {
 }
 
 // A hint waits behind the callbacks before it, because one of them may bring its grant.
-void ReplicatedEngine::OnHint(const machine::Hint& hint, TurnBudget& budget) {
+void RemoteEngine::OnHint(const machine::Hint& hint, TurnBudget& budget) {
   auto deliver = [self = shared_from_this(), hint] {
     const auto it = self->listeners_.find(hint.session);
     if (it != self->listeners_.end()) std::shared_ptr(it->second.sink)->OnHint(hint.token);
@@ -403,14 +402,14 @@ void ReplicatedEngine::OnHint(const machine::Hint& hint, TurnBudget& budget) {
   MayCallBack(budget) ? deliver() : callbacks_.Add(*loop_, std::move(deliver));
 }
 
-void ReplicatedEngine::Finish(const PendingCall& call, absl::Status why) {
+void RemoteEngine::Finish(const PendingCall& call, absl::Status why) {
   PendingPtr finished = Extract(call.request.id);
   if (finished->in_flight) queue_.OnReturned(*finished);
   std::move(finished->done)(std::move(why));
   OnFinished(std::move(finished));
 }
 
-PendingPtr ReplicatedEngine::Extract(std::uint64_t id) {
+PendingPtr RemoteEngine::Extract(std::uint64_t id) {
   PendingPtr call = calls_.Extract(id);
   Require(call != nullptr, "a call ends once");
   if (!IsForLeader(call->request.kind)) --member_calls_;
@@ -422,7 +421,7 @@ PendingPtr ReplicatedEngine::Extract(std::uint64_t id) {
   return call;
 }
 
-void ReplicatedEngine::OnFinished(PendingPtr call) {
+void RemoteEngine::OnFinished(PendingPtr call) {
   if (call->stores_progress && !storing_.contains(call->session)) SendHeldCloses(call->session);
   if (call->refused) {
     Require(refused_ > 0, "each refused call is counted");
@@ -442,13 +441,13 @@ void ReplicatedEngine::OnFinished(PendingPtr call) {
   spare_ = std::move(call);
 }
 
-void ReplicatedEngine::Settle(absl::AnyInvocable<void() &&> settled) {
+void RemoteEngine::Settle(absl::AnyInvocable<void() &&> settled) {
   RequireOnLoop(*loop_);
   if (settling_ > 0 && cluster_.reaches_leader()) return settled_.push_back(std::move(settled));
   callbacks_.Add(*loop_, std::move(settled));
 }
 
-void ReplicatedEngine::Drain(absl::AnyInvocable<void() &&> drained) {
+void RemoteEngine::Drain(absl::AnyInvocable<void() &&> drained) {
   RequireOnLoop(*loop_);
   if (stopped_) return std::move(drained)();
   draining_ = true;
@@ -462,7 +461,7 @@ void ReplicatedEngine::Drain(absl::AnyInvocable<void() &&> drained) {
   drained_ = std::move(drained);
 }
 
-void ReplicatedEngine::Stop() {
+void RemoteEngine::Stop() {
   if (stopped_) return;
   stopped_ = true;
   if (shortcut_ != nullptr) shortcut_->Close(shortcut_inbox_);
@@ -480,7 +479,7 @@ void ReplicatedEngine::Stop() {
   if (drained_) std::exchange(drained_, nullptr)();
 }
 
-void ReplicatedEngine::StopWithin(absl::Duration limit) {
+void RemoteEngine::StopWithin(absl::Duration limit) {
   RequireOnLoop(*loop_);
   if (stopped_) return;
   stop_timer_ = loop_->At(loop_->Now() + limit, [self = shared_from_this()] { self->Stop(); });
@@ -495,14 +494,14 @@ void ReplicatedEngine::StopWithin(absl::Duration limit) {
 // Starts the periodic timer that checks the deadlines of all calls. One coarse timer is enough,
 // because calls are short: even a wait for a lock is answered at once, and ends later with an
 // event. The timer runs only while a request is pending.
-void ReplicatedEngine::ArmTick() {
+void RemoteEngine::ArmTick() {
   if (tick_armed_) return;
   tick_armed_ = true;
   tick_ = loop_->At(loop_->Now().PlusNs(kTickNs), [this] { OnTick(); });
 }
 
 // Ends overdue calls, resends temporarily refused ones, and watches the connection.
-void ReplicatedEngine::OnTick() {
+void RemoteEngine::OnTick() {
   const auto self = shared_from_this();
   tick_armed_ = false;
   const Instant now = loop_->Now();
@@ -534,7 +533,7 @@ void ReplicatedEngine::OnTick() {
   if (!stopped_ && (!calls_.empty() || unconfirmed || AwaitsAnswer())) ArmTick();
 }
 
-void ReplicatedEngine::FinishTimedOut(const PendingCall& call) {
+void RemoteEngine::FinishTimedOut(const PendingCall& call) {
   absl::Status last = last_error();
   if (!call.own_refusal.ok() && (last.ok() || CanSend(call))) last = call.own_refusal;
   // Any other trouble, such as a leader that has gone silent, is the better explanation.
@@ -561,19 +560,19 @@ void ReplicatedEngine::FinishTimedOut(const PendingCall& call) {
 
 // ---- Sending
 
-bool ReplicatedEngine::CanSend(const PendingCall& call) const {
+bool RemoteEngine::CanSend(const PendingCall& call) const {
   if (call.is_held) return false;
   return IsForLeader(call.request.kind) ? cluster_.reaches_leader() : cluster_.connected();
 }
 
-void ReplicatedEngine::Submit(PendingCall& call) {
+void RemoteEngine::Submit(PendingCall& call) {
   if (queue_.IsNext(call)) return SendCall(call);
   if (!call.renews) return queue_.Add(call);
   SendCall(call);
   Flush();
 }
 
-void ReplicatedEngine::SendQueued() {
+void RemoteEngine::SendQueued() {
   while (cluster_.connected()) {
     PendingCall* const call = queue_.Pop(calls_);
     if (call == nullptr) return;
@@ -581,7 +580,7 @@ void ReplicatedEngine::SendQueued() {
   }
 }
 
-void ReplicatedEngine::ResendPushedBack() {
+void RemoteEngine::ResendPushedBack() {
   while (!pushed_back_.empty()) {
     PendingCall& call = *calls_.Find(pushed_back_.extract(pushed_back_.begin()).value().id);
     // The next tick takes care of any other call.
@@ -589,7 +588,7 @@ void ReplicatedEngine::ResendPushedBack() {
   }
 }
 
-void ReplicatedEngine::SendHeldCloses(SessionId session) {
+void RemoteEngine::SendHeldCloses(SessionId session) {
   auto held = held_closes_.lower_bound({session, 0});
   for (; held != held_closes_.end() && held->first.first == session;
        held = held_closes_.erase(held)) {
@@ -601,7 +600,7 @@ void ReplicatedEngine::SendHeldCloses(SessionId session) {
 
 // The process may exit soon, and its locks would then last until its lease ends. If all outcomes
 // are in flight, only a member whose room for reserved commands is full can still refuse one.
-void ReplicatedEngine::StopHoldingCloses(SessionId session) {
+void RemoteEngine::StopHoldingCloses(SessionId session) {
   bool are_in_flight = true;
   ForEachCall([&](const PendingCall& call) {
     if (call.stores_progress && call.session == session) are_in_flight &= call.in_flight;
@@ -609,14 +608,14 @@ void ReplicatedEngine::StopHoldingCloses(SessionId session) {
   if (are_in_flight) SendHeldCloses(session);
 }
 
-void ReplicatedEngine::SendCall(PendingCall& call) {
+void RemoteEngine::SendCall(PendingCall& call) {
   if (!AwaitsAnswer()) cluster_.StartWaiting();
   queue_.OnSent(call);
   call.request.forward = cluster_.forwards();
   QueueRequest(call.request);
 }
 
-void ReplicatedEngine::SendListen(SessionId session, Listener* listener) {
+void RemoteEngine::SendListen(SessionId session, Listener* listener) {
   if (!AwaitsAnswer()) cluster_.StartWaiting();
   listener->request = kListenBit | ++next_listen_request_;
   listen_requests_[listener->request] = session;
@@ -630,7 +629,7 @@ void ReplicatedEngine::SendListen(SessionId session, Listener* listener) {
   ArmTick();
 }
 
-void ReplicatedEngine::QueueRequest(const ClientRequest& request) {
+void RemoteEngine::QueueRequest(const ClientRequest& request) {
   cluster_.link().Add(request);
   ++unsent_;
   // A full batch leaves at once, so the member can work while this turn produces more requests.
@@ -638,7 +637,7 @@ void ReplicatedEngine::QueueRequest(const ClientRequest& request) {
   FlushSoon();
 }
 
-void ReplicatedEngine::FlushSoon() {
+void RemoteEngine::FlushSoon() {
   if (unsent_ == 0 || flush_deferred_) return;
   flush_deferred_ = true;
   // Post, not Defer: the link writes at the end of the turn, and needs the requests before then.
@@ -652,12 +651,12 @@ void ReplicatedEngine::FlushSoon() {
 
 // Holds the unsent requests back for at most kBatchDelayMaxNs, like Nagle's algorithm (RFC 896).
 // Each new answer or request calls FlushSoon(), which may send them earlier.
-void ReplicatedEngine::DelayBatch() {
+void RemoteEngine::DelayBatch() {
   if (std::exchange(batch_delayed_, true)) return;
   batch_timer_ = loop_->At(loop_->Now().PlusNs(kBatchDelayMaxNs), [this] { Flush(); });
 }
 
-void ReplicatedEngine::Flush() {
+void RemoteEngine::Flush() {
   if (std::exchange(batch_delayed_, false)) batch_timer_.Cancel();
   if (unsent_ == 0 || !cluster_.connected()) return;
   unsent_ = 0;

@@ -1,4 +1,4 @@
-#include "backends/remote/replicated.h"
+#include "backends/remote/remote_backend.h"
 
 #include <atomic>
 #include <future>
@@ -9,7 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "backends/remote/call_inbox.h"
-#include "backends/remote/replicated_engine.h"
+#include "backends/remote/remote_engine.h"
 #include "base/close_down.h"
 #include "base/on_loop.h"
 #include "base/pacing_switches.h"
@@ -48,16 +48,16 @@ bool StoresProgress(const Operation& operation) {
 }
 
 // Accepts calls from any thread, and passes them to the engine in batches.
-class ReplicatedBackend final : public BackendWithShortcut {
+class RemoteBackend final : public BackendWithShortcut {
  public:
-  ReplicatedBackend(std::shared_ptr<Loop> loop, LinkFactory factory,
-                    const ReplicatedOptions& options)
+  RemoteBackend(std::shared_ptr<Loop> loop, LinkFactory factory,
+                const RemoteBackendOptions& options)
       : loop_(std::move(loop)),
-        engine_(std::make_shared<ReplicatedEngine>(loop_.get(), std::move(factory), options)),
+        engine_(std::make_shared<RemoteEngine>(loop_.get(), std::move(factory), options)),
         inbox_(std::make_shared<CallInbox>()),
         linger_(options.linger) {}
 
-  ~ReplicatedBackend() override {
+  ~RemoteBackend() override {
     SendParked();
     CloseDown(std::move(loop_), std::move(engine_), linger_);
   }
@@ -162,7 +162,7 @@ class ReplicatedBackend final : public BackendWithShortcut {
   // Work for the Loop. It holds nothing, because a timer or a WakingGroup can outlive the backend.
   absl::AnyInvocable<void() &&> StartParked() const {
     return [weak_engine = std::weak_ptr(engine_), weak_inbox = std::weak_ptr(inbox_)] {
-      const std::shared_ptr<ReplicatedEngine> engine = weak_engine.lock();
+      const std::shared_ptr<RemoteEngine> engine = weak_engine.lock();
       const std::shared_ptr<CallInbox> inbox = weak_inbox.lock();
       if (engine == nullptr || inbox == nullptr) return;
       for (PendingPtr& each : inbox->PopParked()) engine->Start(std::move(each));
@@ -178,7 +178,7 @@ class ReplicatedBackend final : public BackendWithShortcut {
   }
 
   std::shared_ptr<Loop> loop_;
-  std::shared_ptr<ReplicatedEngine> engine_;
+  std::shared_ptr<RemoteEngine> engine_;
   const std::shared_ptr<CallInbox> inbox_;
   const absl::Duration linger_;
   const bool parks_releases_ = PacingRuleIsOn("park_releases");
@@ -187,9 +187,9 @@ class ReplicatedBackend final : public BackendWithShortcut {
 
 }  // namespace
 
-std::shared_ptr<Backend> NewReplicatedBackend(std::shared_ptr<Loop> loop, LinkFactory factory,
-                                              const ReplicatedOptions& options) {
-  return std::make_shared<ReplicatedBackend>(std::move(loop), std::move(factory), options);
+std::shared_ptr<Backend> NewRemoteBackend(std::shared_ptr<Loop> loop, LinkFactory factory,
+                                          const RemoteBackendOptions& options) {
+  return std::make_shared<RemoteBackend>(std::move(loop), std::move(factory), options);
 }
 
 }  // namespace tenure::backends

@@ -5,43 +5,43 @@
 #include <memory>
 #include <utility>
 
-#include "backends/remote/replicated_engine.h"
+#include "backends/remote/remote_engine.h"
 #include "base/require.h"
 #include "machine/codec.h"
 
 namespace tenure::backends {
 
-void ReplicatedEngine::Use(std::shared_ptr<Shortcut> shortcut) {
+void RemoteEngine::Use(std::shared_ptr<Shortcut> shortcut) {
   Require(shortcut_ == nullptr && listeners_.empty(), "one shortcut comes before all sessions");
   if (stopped_) return;
   shortcut_ = std::move(shortcut);
   shortcut_inbox_ = std::make_shared<Shortcut::Inbox>();
   // Stop() closes the inbox, so the Loop outlives each call of this function.
-  shortcut_inbox_->deliver = [loop = loop_, weak = weak_from_this()](Shortcut::News news) {
-    loop->Post([weak, news = std::move(news)]() mutable {
-      if (const auto self = weak.lock()) self->OnShortcut(std::move(news));
+  shortcut_inbox_->deliver = [loop = loop_, weak = weak_from_this()](Shortcut::Delivery delivery) {
+    loop->Post([weak, delivery = std::move(delivery)]() mutable {
+      if (const auto self = weak.lock()) self->OnShortcut(std::move(delivery));
     });
   };
 }
 
-void ReplicatedEngine::IndexCall(const PendingCall& call) {
+void RemoteEngine::IndexCall(const PendingCall& call) {
   if (call.sequence != 0) call_ids_[{call.session, call.sequence}] = call.request.id;
 }
 
-void ReplicatedEngine::OnShortcut(Shortcut::News news) {
+void RemoteEngine::OnShortcut(Shortcut::Delivery delivery) {
   if (stopped_) return;
   if (!std::exchange(indexes_calls_, true))
     ForEachCall([this](const PendingCall& call) { IndexCall(call); });
   TurnBudget budget(*loop_);
   std::uint64_t early = 0;
-  for (Shortcut::Answer& answer : news.answers) early += OnEarlyAnswer(answer, budget) ? 1 : 0;
-  for (Shortcut::Events& batch : news.events) early += OnEarlyEvents(batch, budget);
+  for (Shortcut::Answer& answer : delivery.answers) early += OnEarlyAnswer(answer, budget) ? 1 : 0;
+  for (Shortcut::Events& batch : delivery.events) early += OnEarlyEvents(batch, budget);
   shortcut_->CountEarly(early);
   FlushSoon();
   SendQueued();
 }
 
-bool ReplicatedEngine::OnEarlyAnswer(Shortcut::Answer& answer, TurnBudget& budget) {
+bool RemoteEngine::OnEarlyAnswer(Shortcut::Answer& answer, TurnBudget& budget) {
   const auto id = call_ids_.find({answer.session, answer.sequence});
   if (id == call_ids_.end() || overtaken_.is_full()) return false;
   PendingCall& call = *calls_.Find(id->second);
@@ -54,7 +54,7 @@ bool ReplicatedEngine::OnEarlyAnswer(Shortcut::Answer& answer, TurnBudget& budge
   return true;
 }
 
-std::uint64_t ReplicatedEngine::OnEarlyEvents(Shortcut::Events& batch, TurnBudget& budget) {
+std::uint64_t RemoteEngine::OnEarlyEvents(Shortcut::Events& batch, TurnBudget& budget) {
   // Rule 4: the batch must continue what the listener has.
   const auto listener = listeners_.find(batch.session);
   if (listener == listeners_.end() || batch.after > listener->second.after) return 0;

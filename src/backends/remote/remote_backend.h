@@ -2,8 +2,8 @@
 // requests where that is safe, and carries all sessions of a process over one connection. The Links
 // are a transport's connections for remote clients, an in-memory port for a member's own process,
 // and virtual connections in tests.
-#ifndef TENURE_BACKENDS_REMOTE_REPLICATED_H_
-#define TENURE_BACKENDS_REMOTE_REPLICATED_H_
+#ifndef TENURE_BACKENDS_REMOTE_REMOTE_BACKEND_H_
+#define TENURE_BACKENDS_REMOTE_REMOTE_BACKEND_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -22,7 +22,7 @@
 
 namespace tenure::backends {
 
-struct ReplicatedOptions {
+struct RemoteBackendOptions {
   // The addresses to try first, in turn. The client learns the leader and the other members from
   // them.
   std::vector<std::string> endpoints;
@@ -44,17 +44,17 @@ struct ReplicatedOptions {
 // The backend does its work on `loop`. When it is destroyed, it drops its reference to `loop`:
 // never on the Loop's own thread, unless `linger` is zero. Objects that `factory` uses must live as
 // long as `loop`.
-std::shared_ptr<Backend> NewReplicatedBackend(std::shared_ptr<Loop> loop, LinkFactory factory,
-                                              const ReplicatedOptions& options);
+std::shared_ptr<Backend> NewRemoteBackend(std::shared_ptr<Loop> loop, LinkFactory factory,
+                                          const RemoteBackendOptions& options);
 
-// The base class of the backends of NewReplicatedBackend.
+// The base class of the backends of NewRemoteBackend.
 class BackendWithShortcut : public Backend {
  public:
   virtual void UseShortcut(std::shared_ptr<Shortcut> shortcut) = 0;
 };
 
 // Lets `backend` take answers from the member of its process. `backend` must come from
-// NewReplicatedBackend, and must have no session yet. Call it at most once. It is inline, because
+// NewRemoteBackend, and must have no session yet. Call it at most once. It is inline, because
 // StartReplica must also link in a program without this layer (tenure/impl/core.h).
 inline void UseShortcut(Backend& backend, std::shared_ptr<Shortcut> shortcut) {
   static_cast<BackendWithShortcut&>(backend).UseShortcut(std::move(shortcut));
@@ -62,4 +62,4 @@ inline void UseShortcut(Backend& backend, std::shared_ptr<Shortcut> shortcut) {
 
 }  // namespace tenure::backends
 
-#endif  // TENURE_BACKENDS_REMOTE_REPLICATED_H_
+#endif  // TENURE_BACKENDS_REMOTE_REMOTE_BACKEND_H_
