@@ -84,6 +84,17 @@ enum class Refusal : std::uint8_t {
   kDenied = 6,   // no rule allows it
 };
 
+// Why a member has answered with Refusal::kOverloaded.
+enum class Busy : std::uint8_t {
+  kUnspecified = 0,  // another refusal, or one that a member of 0.7.0 has given or forwarded
+  kQueueFull = 1,    // more requests arrive than it can serve, so the client should send fewer
+  kLogFull = 2,      // its log grows faster than snapshots shorten it
+  kQuota = 3,        // the client has exceeded a rate quota
+  kNotReady = 4,     // a new leader has not applied its log yet
+  kShortHanded = 5,  // a lost member is being replaced
+  kOtherLimit = 6,   // such as that of concurrent backups; also a value of a later release
+};
+
 // Replies of at least this length may be dropped (Refusal::kUncertain) if too much waits to be
 // sent.
 inline constexpr std::size_t kLongReplyBytes = 4 << 10;
@@ -116,6 +127,7 @@ struct ClientReply {
   std::shared_ptr<Reply> answer = nullptr;
   // For kGreet. Null if this connection has already received the same view.
   std::shared_ptr<const ClusterView> view = nullptr;
+  Busy busy = Busy::kUnspecified;  // for kOverloaded
 };
 
 // The replies and events that a member sends to a client in one message.

@@ -110,9 +110,9 @@ only_public() {  # a backend, and the helpers that it may include too
     sed -E 's/^([^:]*:[0-9]+):.*/\1: a backend over another store uses only what the backend of a user can/' >>"$found"
 }
 # Pauses, assertions, hashes and the encodings of text and protobuf know nothing of locks or sessions. The
-# wording of a value's refusals is shared too: it reads only the public command.
+# wording of some refusals is shared too: it reads only the public command.
 files src/backends/k8s | only_public k8s 'base/(backoff|sha256|text)\.h'
-files src/backends/etcd/*/ | only_public etcd 'base/(backoff|require|sha256|threads/require_thread)\.h|protocol/value_rules\.h|codec/(decoder|encoder|fields)\.h'
+files src/backends/etcd/*/ | only_public etcd 'base/(backoff|require|sha256|threads/require_thread)\.h|protocol/(refusals|value_rules)\.h|codec/(decoder|encoder|fields)\.h'
 files src/backends/etcd/rules src/backends/etcd/schema | ban_include "etcd's rules are pure" "tenure/(backend|loop)\.h|absl/time/clock|random>"
 files src/transport/grpc | ban_include "the two network transports share only src/transport/streams" "transport/http2/"
 files src/transport/http2 src/transport/streams src/transport/tls src/transport/net src/backends/http2 |

@@ -72,7 +72,8 @@ std::vector<PeerBody> AllBodies() {
                           .leader_address = "h:1",
                           .reply = "r",
                           .view = std::make_shared<ClusterView>(ClusterView{
-                              "n1", "n2", "h:2", id, {{id, 3, 4}}, {{{"n1", 5}, "h:1"}}, 6})};
+                              "n1", "n2", "h:2", id, {{id, 3, 4}}, {{{"n1", 5}, "h:1"}}, 6}),
+                          .busy = Busy::kQuota};
   return {
       raft::Message(raft::VoteRequest{3, true, 4, 2, true, 5}),
       raft::Message(raft::VoteResponse{3, 2, true, true, 5, 6, 7}),
@@ -121,7 +122,7 @@ std::vector<PeerBody> AllBodies() {
       Handshake(BootstrapStart{id, 4}),
       Handshake(LostQuery{{"n1", 77}}),
       Handshake(Lost{{"n2", 78}}),
-      Handshake(NotAMember{"gone", true, true, 7, true}),
+      Handshake(NotAMember{"gone", true, true, 7, true, true, true}),
       Handshake(AttestationQuery{8}),
       Handshake(Attestation{
           {{"n1", 7}, 3, {"n2", 9}, 12, 2, 11}, 8, ConfigurationEntry().configuration, 4, 5}),

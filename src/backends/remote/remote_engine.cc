@@ -298,6 +298,7 @@ void RemoteEngine::NoteRefusal(PendingCall& call, const ClientReply& reply) {
       reply.refusal == Refusal::kOverloaded
           ? WithRetryAfter(absl::ResourceExhaustedError(message), kOverloadRetryAfter)
           : absl::UnavailableError(message);
+  if (BusyOf(reply) == Busy::kQueueFull) refusal = WithFullQueue(std::move(refusal));
   if (ConcernsOthers(call, reply.refusal)) {
     if (!std::exchange(call.refused, true)) ++refused_;
     call.own_refusal = absl::OkStatus();
@@ -309,7 +310,7 @@ void RemoteEngine::NoteRefusal(PendingCall& call, const ClientReply& reply) {
 
 void RemoteEngine::OnRefusal(PendingCall& call, const ClientReply& reply) {
   NoteRefusal(call, reply);
-  call.was_pushed_back = reply.refusal == Refusal::kOverloaded && MeansFullQueue(reply.message);
+  call.was_pushed_back = BusyOf(reply) == Busy::kQueueFull;
   switch (reply.refusal) {
     case Refusal::kNone:
     case Refusal::kNotLeader:  // the link reconnects, which resends the call
@@ -537,8 +538,8 @@ void RemoteEngine::FinishTimedOut(const PendingCall& call) {
   absl::Status last = last_error();
   if (!call.own_refusal.ok() && (last.ok() || CanSend(call))) last = call.own_refusal;
   // Any other trouble, such as a leader that has gone silent, is the better explanation.
-  const bool crowded_out = MeansFullQueue({last.message().data(), last.message().size()}) ||
-                           ((call.was_pushed_back || (call.queued && !pushed_back_.empty())) &&
+  const bool crowded_out =
+      IsFullQueue(last) || ((call.was_pushed_back || (call.queued && !pushed_back_.empty())) &&
                             (last.ok() || absl::IsResourceExhausted(last)));
   if (crowded_out) {
     last = WithRetryAfter(

@@ -7,6 +7,7 @@
 #include "base/threads/scoped_lock.h"
 #include "client/core/wait_watch.h"
 #include "client/errors/describe.h"
+#include "protocol/refusals.h"
 
 namespace tenure::client_internal {
 namespace {

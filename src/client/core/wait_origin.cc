@@ -6,7 +6,6 @@
 #include <variant>
 #include <vector>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/core/handle_core.h"
 #include "client/errors/describe.h"
@@ -48,8 +47,7 @@ void WarnOfUpgrade(SessionCore& session, const std::string& name) {
 }  // namespace
 
 bool WaitOrigin::MetOthersShare(SessionCore& session, const Call& failed, const absl::Status& why) {
-  return IsTransientConflict(why) && absl::StrContains(why.message(), kSessionSharesLock) &&
-         !MetOwnShare(session, failed);
+  return IsSessionsShare(why) && !MetOwnShare(session, failed);
 }
 
 HandleCore WaitOrigin::Handle(const SessionPtr& session) const {

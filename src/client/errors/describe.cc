@@ -118,6 +118,8 @@ absl::Status RefusalStatus(const Operation& operation, const Reply& reply) {
   const bool asks_for_grant = std::holds_alternative<AcquireLock>(operation) ||
                               std::holds_alternative<AcquireAll>(operation) ||
                               std::holds_alternative<Begin>(operation);
+  if (MetSessionsShare(reply))
+    return WithSessionsShare(WithTransientConflict(RefusalStatus(reply)));
   if (reply.code == ReplyCode::kConflict &&
       (asks_for_grant || std::holds_alternative<Forget>(operation)))
     return WithTransientConflict(RefusalStatus(reply));
@@ -262,10 +264,6 @@ absl::Status OverloadStatus() {
 
 bool IsOverload(const absl::Status& status) {
   return absl::IsUnavailable(status) && RetryAfter(status) > absl::ZeroDuration();
-}
-
-bool IsFullQueue(const absl::Status& trouble) {
-  return MeansFullQueue({trouble.message().data(), trouble.message().size()});
 }
 
 std::string DescribeAttempt(const AttemptInProgress& progress) {

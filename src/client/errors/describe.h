@@ -53,9 +53,6 @@ absl::Status NoAnswerStatus(absl::string_view name, absl::Duration wait, const a
 absl::Status OverloadStatus();
 // True if `status` is kUnavailable with a RetryAfter hint, as OverloadStatus() is.
 bool IsOverload(const absl::Status& status);
-// True if `trouble`, an error from Backend::Trouble(), says that a member has refused a request
-// because the member's queue is full.
-bool IsFullQueue(const absl::Status& trouble);
 
 // Describes why no new attempt at an idempotency key can start, such as "it is being run by host-3
 // (session 7340041, token 1841) for 12.4 s; 3 waiters ahead of you".

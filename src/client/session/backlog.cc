@@ -4,7 +4,7 @@
 #include <utility>
 #include <variant>
 
-#include "client/errors/describe.h"
+#include "protocol/refusals.h"
 
 namespace tenure::client_internal {
 

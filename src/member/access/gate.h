@@ -64,6 +64,7 @@ class Gate final : private ReadingPart, private PortSink {
   struct Verdict {
     Refusal refusal = Refusal::kNone;  // kNone: the request is allowed
     std::string message = {};
+    Busy busy = Busy::kUnspecified;
   };
   Verdict Check(ConnectionId connection, const ClientRequest& request);
   // Like Check(), for a read that does not come through the transport.

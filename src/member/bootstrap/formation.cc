@@ -19,6 +19,7 @@
 #include "member/bootstrap/servers.h"
 #include "protocol/conditions/lists.h"
 #include "protocol/conditions/texts.h"
+#include "protocol/refusals.h"
 
 namespace tenure::member {
 namespace {
@@ -259,7 +260,7 @@ void Formation::OnProposal(const MemberId& from, const Proposal& proposal) {
   if (prober_.has_value() || IsOwn(proposal.cluster)) return;
   if (OnlyJoins()) return context_.Send(from, NotAMember{WhyOnlyJoins().message});
   if (options_.form_on_order && !proposal.ordered)
-    return context_.Send(from, NotAMember{conditions::AwaitsOrder(options_.self.name).message});
+    return context_.Send(from, NotAMember{.reason = kAwaitsOrderText, .awaits_order = true});
   Accept(from, {.proposal = proposal.cluster, .first = proposal.first});
 }
 
@@ -329,7 +330,9 @@ void Formation::Enter() {
 
 void Formation::OnRejected(const Rejection& rejection) {
   if (!rejection.name_taken) {
-    rejection_ = rejection.reason;
+    const std::string& self = options_.self.name;
+    rejection_ = rejection.awaits_order ? conditions::AwaitsOrder(self)
+                                        : conditions::Rejected(self, rejection.reason);
     return;
   }
   const Instant now = context_.Now();
@@ -379,7 +382,7 @@ std::vector<Condition> Formation::Trouble(
                                           context_.IsRecent(prober_->at, now)));
   }
   if (rejection_.has_value()) {
-    troubles.push_back(conditions::Rejected(self, *rejection_));
+    troubles.push_back(*rejection_);
   } else if (name_taken_.has_value() && context_.IsRecent(name_taken_->second, now)) {
     return troubles;  // the cluster answers, and the cause will be clear in a moment
   } else if (!ignoring.empty()) {

@@ -163,7 +163,7 @@ class Formation {
 
   // For Trouble(): the latest reason of another member, and why this member last failed to make a
   // proposal, or refused another's.
-  std::optional<std::string> rejection_;
+  std::optional<Condition> rejection_;
   std::optional<Condition> refused_;
   // The first and the last of a run of rejections with `name_taken`.
   std::optional<std::pair<Instant, Instant>> name_taken_;

@@ -68,7 +68,8 @@ struct LossNotice {
 // The sender does not count the receiver, for a reason that only operators read.
 struct Rejection {
   std::string reason;
-  bool name_taken = false;  // another incarnation of that name still answers the sender
+  bool name_taken = false;    // another incarnation of that name still answers the sender
+  bool awaits_order = false;  // the sender forms a cluster only on an operator's order
 };
 
 using DecodedHandshake =

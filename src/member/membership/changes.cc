@@ -49,7 +49,7 @@ void Changes::Admit(const RequestRef& request, ChangeMembers change) {
     return;
   }
   if (changes_.size() >= kChangesMax) {
-    return responder_.Refuse(pending.asked, Refusal::kOverloaded,
+    return responder_.Refuse(pending.asked, Busy::kOtherLimit,
                              "too many changes of members at once");
   }
   // Earlier requests to leave must see this one. If all voters leave, the leader answers them all

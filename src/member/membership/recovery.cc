@@ -110,8 +110,7 @@ void Recovery::Admit(const RequestRef& request, ChangeMembers change) {
     if (asking_->changes.size() < kRecoveriesMax) {
       asking_->changes.push_back(std::move(pending));
     } else {
-      responder_.Refuse(pending.asked, Refusal::kOverloaded,
-                        "too many requests to recover at once");
+      responder_.Refuse(pending.asked, Busy::kOtherLimit, "too many requests to recover at once");
     }
     return;
   }

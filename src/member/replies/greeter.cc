@@ -21,7 +21,7 @@ void Greeter::Greet(const RequestRef& asked) {
     requester->greetings = 0;
   }
   if (requester->greetings == kGreetingsPerSecond) {
-    return responder_.Refuse(asked, Refusal::kOverloaded, "too many greetings");
+    return responder_.Refuse(asked, Busy::kOtherLimit, "too many greetings");
   }
   ++requester->greetings;
   SendView(asked);

@@ -122,11 +122,12 @@ void Responder::AnswerGreeting(const RequestRef& request, std::shared_ptr<const 
   if (requester != nullptr) AddReply(request, *requester).view = std::move(view);
 }
 
-void Responder::Refuse(const RequestRef& request, Refusal refusal, std::string message) {
+void Responder::Refuse(const RequestRef& request, Refusal refusal, std::string message, Busy busy) {
   Requester* const requester = requesters_.Find(request.requester);
   if (requester == nullptr) return;
   ClientReply& answer = AddReply(request, *requester);
   answer.refusal = refusal;
+  answer.busy = busy;
   ++refusal_counts_.at(std::to_underlying(refusal));
   answer.message = std::move(message);
   if (refusal == Refusal::kNotLeader) answer.leader_address = host_.LeaderAddress();

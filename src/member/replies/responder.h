@@ -58,7 +58,11 @@ class Responder {
   void Answer(const RequestRef& request, Reply&& reply);
   void AnswerStatus(const RequestRef& request, const ClusterStatus& status);
   void AnswerGreeting(const RequestRef& request, std::shared_ptr<const ClusterView> view);
-  void Refuse(const RequestRef& request, Refusal refusal, std::string message);
+  void Refuse(const RequestRef& request, Refusal refusal, std::string message,
+              Busy busy = Busy::kUnspecified);
+  void Refuse(const RequestRef& request, Busy busy, std::string message) {
+    Refuse(request, Refusal::kOverloaded, std::move(message), busy);
+  }
   // How many requests were refused since the last call, by Refusal.
   static constexpr std::size_t kRefusalKinds = std::to_underlying(Refusal::kDenied) + 1;
   std::array<std::uint64_t, kRefusalKinds> PopRefusalCounts() {

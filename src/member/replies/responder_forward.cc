@@ -51,7 +51,7 @@ bool Responder::ForwardToLeader(RequesterRef ref, ClientRequest& request) {
   // Reserved requests, such as releases, may exceed the limit by a tenth.
   if (requester.forwarded.size() >= pending_max_ + (request.reserved ? pending_max_ / 10 : 0)) {
     if (request.kind != RequestKind::kUnlisten)
-      Refuse({ref, request.id}, Refusal::kOverloaded, kTooManyCommands);
+      Refuse({ref, request.id}, Busy::kQueueFull, kTooManyCommands);
     return true;
   }
   requesters_.GiveOrigin(ref);
@@ -129,6 +129,7 @@ std::optional<RequesterRef> Responder::HandleRequests(const MemberId& from,
       reply.refusal = full ? Refusal::kOverloaded : Refusal::kNotLeader;
       ++refusal_counts_[std::to_underlying(reply.refusal)];
       reply.message = full ? "too many callers" : host_.NotLeaderMessage();
+      if (full) reply.busy = Busy::kOtherLimit;
       if (!full) reply.leader_address = host_.LeaderAddress();
     }
     host_.Send(from, ForwardedReplies{forward.origin, std::move(message)});

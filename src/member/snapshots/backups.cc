@@ -59,7 +59,7 @@ void Backups::Serve(const RequestRef& asked, const ReadBackup& read) {
   if (read.offset == part.bytes) {
     Drop(copy);
   } else if (parts_in_turn_ == kPartsPerTurnMax) {
-    return responder_.Refuse(asked, Refusal::kOverloaded, "too many parts of backups at once");
+    return responder_.Refuse(asked, Busy::kOtherLimit, "too many parts of backups at once");
   } else {
     ++parts_in_turn_;
     const absl::StatusOr<raft::Payload> data = copy->chunks.Read(part.backup, read.offset);

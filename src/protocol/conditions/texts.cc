@@ -11,6 +11,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
+#include "protocol/refusals.h"
 
 namespace tenure::conditions {
 namespace {
@@ -122,16 +123,7 @@ Condition OnlyJoins(Text self) {
                  "cluster, check their volumes, or restore a backup")};
 }
 
-Condition AwaitsOrder(Text self) {
-  return {
-      Kind::kAwaitsOrder,
-      self,
-      {},
-      "no member has data, so they wait for an order to form a cluster. At a first start, run "
-      "`tenure init`. Otherwise mount their volumes, or run `tenure init --form` if their state "
-      "was in memory. Give no order while another set of these members runs "
-      "(docs/operate/deploying.md)"};
-}
+Condition AwaitsOrder(Text self) { return {Kind::kAwaitsOrder, self, {}, kAwaitsOrderText}; }
 
 Condition NameTaken(Text self) {
   return {Kind::kNameTaken,

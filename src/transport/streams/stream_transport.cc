@@ -573,8 +573,10 @@ void StreamTransport::RefuseUnknownAndExcess(Client& client, std::vector<ClientR
       return true;
     }
     if (room == 0 && request.kind != RequestKind::kUnlisten) {
-      Reply(client,
-            {.id = request.id, .refusal = Refusal::kOverloaded, .message = kTooManyUnanswered});
+      Reply(client, {.id = request.id,
+                     .refusal = Refusal::kOverloaded,
+                     .message = kTooManyUnanswered,
+                     .busy = Busy::kQueueFull});
       return true;
     }
     if (request.kind != RequestKind::kUnlisten) --room;

@@ -12,6 +12,7 @@
 #include "backends/etcd/rules/room.h"
 #include "backends/etcd/schema/coding.h"
 #include "backends/etcd/schema/txn.h"
+#include "protocol/refusals.h"
 #include "tenure/reply_bytes.h"
 
 namespace tenure::etcd {
@@ -63,7 +64,7 @@ std::optional<Reply> WhyConflict(const Queue& queue, const Claim& asked, bool re
     return conflict("this owner shares the lock '", name,
                     "', and somebody waits for that to end: release it first");
   if (own->mode != LockMode::kShared || asked.mode != LockMode::kExclusive) return std::nullopt;
-  return conflict("this session shares the lock '", name,
+  return conflict(kSessionSharesLock, name,
                   "' and cannot wait for it to be free of itself: release it first");
 }
 
