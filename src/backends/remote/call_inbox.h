@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
-#include "backends/remote/pending_call.h"
+#include "backends/remote/request.h"
 #include "base/threads/adaptive_mutex.h"
 #include "client/waiting/waking_group.h"
 #include "tenure/loop.h"
@@ -31,7 +31,7 @@ class CallInbox {
   // A call from the Loop's thread joins the last batch, even a full one. A new batch would need a
   // post from the Loop, which may run after work that another thread posts later, such as the
   // backend's shutdown.
-  [[nodiscard]] bool Add(PendingPtr call, bool on_loop) {
+  [[nodiscard]] bool Add(RequestPtr call, bool on_loop) {
     const std::lock_guard lock(mutex_);
     const bool starts = batches_.empty() || (!on_loop && batches_.back().size() >= kBatchMax);
     if (starts) batches_.emplace_back().reserve(last_size_);
@@ -44,7 +44,7 @@ class CallInbox {
   // Keeps the call until the next Add or PopParked, and takes it unless too many calls are parked.
   // If no parked call is due sooner, it runs `set_timer` under the mutex. That timer must call
   // PopParked at `due`.
-  bool TryPark(PendingPtr& call, Instant due, absl::FunctionRef<TimerHandle()> set_timer) {
+  bool TryPark(RequestPtr& call, Instant due, absl::FunctionRef<TimerHandle()> set_timer) {
     const std::lock_guard lock(mutex_);
     if (parked_.size() >= kBatchMax) return false;
     if (parked_.empty() || !due.Reached(due_)) {
@@ -73,17 +73,17 @@ class CallInbox {
     return starts;
   }
   // The parked calls, for the Loop. If earlier calls wait in a batch, they join that instead.
-  std::vector<PendingPtr> PopParked() {
+  std::vector<RequestPtr> PopParked() {
     const std::lock_guard lock(mutex_);
     if (!batches_.empty()) AppendParked();
     EndParking();
     return std::exchange(parked_, {});
   }
 
-  std::vector<PendingPtr> PopBatch() {
+  std::vector<RequestPtr> PopBatch() {
     const std::lock_guard lock(mutex_);
     Require(!batches_.empty(), "each batch of calls is taken once");
-    std::vector<PendingPtr> batch = std::move(batches_.front());
+    std::vector<RequestPtr> batch = std::move(batches_.front());
     batches_.pop_front();
     last_size_ = batch.size();
     empty_.store(batches_.empty(), std::memory_order_relaxed);
@@ -107,12 +107,12 @@ class CallInbox {
   }
 
   AdaptiveMutex mutex_;
-  std::vector<PendingPtr> parked_;  // later than all calls of `batches_`
+  std::vector<RequestPtr> parked_;  // later than all calls of `batches_`
   TimerHandle timer_;
   Instant due_;  // of `timer_`
   std::shared_ptr<client_internal::WakingGroup> awaited_;
   std::atomic<bool> has_parked_{false};
-  std::deque<std::vector<PendingPtr>> batches_;
+  std::deque<std::vector<RequestPtr>> batches_;
   std::size_t last_size_ = 0;  // the last popped batch's size, which is reserved for the next batch
   // Whether batches_ is empty; written under the mutex, read without it.
   std::atomic<bool> empty_{true};

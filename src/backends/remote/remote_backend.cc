@@ -4,7 +4,6 @@
 #include <future>
 #include <mutex>
 #include <utility>
-#include <variant>
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
@@ -13,7 +12,6 @@
 #include "base/close_down.h"
 #include "base/on_loop.h"
 #include "base/pacing_switches.h"
-#include "client/session/call_state.h"
 #include "client/waiting/waking_group.h"
 #include "machine/codec.h"
 #include "tenure/errors.h"
@@ -27,25 +25,6 @@ constexpr absl::Duration kParkedMax = absl::Microseconds(200);
 // The longest wait for a thread of a WakingGroup that gets no core. Without that wait, 16 threads
 // in each of three replicas lose 27 % of their cycles on `grpc`, and 6 % on `http2`.
 constexpr absl::Duration kWakingMax = absl::Milliseconds(1);
-
-RequestKind KindOfOperation(const Operation& operation, const CallOptions& options) {
-  if (std::holds_alternative<GetStatus>(operation) && !options.from_leader)
-    return RequestKind::kStatus;
-  if (IsForMember(operation)) return RequestKind::kMember;
-  return IsWrite(operation) ? RequestKind::kWrite : RequestKind::kRead;
-}
-
-bool Administers(const Operation& operation) {
-  return std::holds_alternative<InitCluster>(operation) ||
-         std::holds_alternative<ChangeMembers>(operation) ||
-         std::holds_alternative<ReadBackup>(operation);
-}
-
-bool StoresProgress(const Operation& operation) {
-  const auto* finish = std::get_if<FinishAttempt>(&operation);
-  return finish != nullptr ? finish->outcome != Outcome::kAbandoned
-                           : std::holds_alternative<Checkpoint>(operation);
-}
 
 // Accepts calls from any thread, and passes them to the engine in batches.
 class RemoteBackend final : public BackendWithShortcut {
@@ -67,31 +46,18 @@ class RemoteBackend final : public BackendWithShortcut {
   }
   void CallByReference(const Command& command, CallOptions&& options, Done&& done) override {
     const bool on_loop = loop_->OnLoop();
-    PendingPtr pending = on_loop ? engine_->NewCall() : std::make_unique<PendingCall>();
-    PendingCall& call = *pending;
-    call.request.kind = KindOfOperation(command.operation, options);
-    // A membership change is not a kWrite request, but it changes the cluster too.
-    call.changes = call.request.kind == RequestKind::kWrite ||
-                   std::holds_alternative<ChangeMembers>(command.operation);
-    call.request.reserved = IsReserved(command.operation);
-    call.renews = std::holds_alternative<RenewSession>(command.operation);
-    call.stores_progress = StoresProgress(command.operation);
-    call.closes = std::holds_alternative<CloseSession>(command.operation);
-    call.administers = Administers(command.operation);
-    call.outlives_session = command.sequence != 0 && !client_internal::IsWait(command.operation);
-    call.lane = call.request.reserved || options.urgent ? Lane::kUrgent : Lane::kOrdinary;
-    call.session = command.session;
-    call.sequence = command.sequence;
-    call.retry = options.retry;
-    call.settles = options.settles;
-    call.insist = options.insist || call.request.reserved;
-    call.has_owner = !options.wanted.expired();
-    call.owner = std::move(options.wanted);
-    machine::AppendCommand(command, &call.request.command);
-    if (options.timeout != absl::InfiniteDuration()) {
-      call.deadline = loop_->Now() + options.timeout;
-    }
-    call.done = std::move(done);
+    RequestPtr pending = on_loop ? engine_->NewRequest() : std::make_unique<Request>();
+    Request& request = *pending;
+    request.traits = TraitsOf(command, options);
+    request.session = command.session;
+    request.sequence = command.sequence;
+    if (options.timeout != absl::InfiniteDuration())
+      request.deadline = loop_->Now() + options.timeout;
+    if (!options.wanted.expired()) request.owner = std::move(options.wanted);
+    request.done = std::move(done);
+    request.message.kind = request.traits.kind;
+    request.message.reserved = request.traits.reserved;
+    machine::AppendCommand(command, &request.message.command);
     // Parking also saves waking the Loop. On the Loop, the calls of a turn share a message anyway.
     if (!on_loop) {
       const bool parked = options.may_wait ? parks_releases_ && TryPark(pending, kParkedMax)
@@ -101,7 +67,8 @@ class RemoteBackend final : public BackendWithShortcut {
     if (on_loop && inbox_->has_parked()) StartParked()();
     // On the Loop, a call starts directly if no earlier call waits in the inbox. Only a renewal may
     // overtake those calls.
-    if (on_loop && (call.renews || inbox_->empty())) return engine_->Start(std::move(pending));
+    if (on_loop && (request.traits.renews || inbox_->empty()))
+      return engine_->Start(std::move(pending));
     if (inbox_->Add(std::move(pending), on_loop)) PostBatch();
   }
 
@@ -146,11 +113,11 @@ class RemoteBackend final : public BackendWithShortcut {
   }
 
  private:
-  bool TryPark(PendingPtr& call, absl::Duration limit) {
+  bool TryPark(RequestPtr& call, absl::Duration limit) {
     const Instant due = loop_->Now() + limit;
     return inbox_->TryPark(call, due, [&] { return loop_->At(due, StartParked()); });
   }
-  bool TryParkUntilAllAwake(PendingPtr& call) {
+  bool TryParkUntilAllAwake(RequestPtr& call) {
     const auto group = client_internal::WakingGroup::PopUnfinished(loop_.get());
     if (group == nullptr || !TryPark(call, kWakingMax)) return false;
     if (inbox_->NoteAwaited(group)) {
@@ -165,7 +132,7 @@ class RemoteBackend final : public BackendWithShortcut {
       const std::shared_ptr<RemoteEngine> engine = weak_engine.lock();
       const std::shared_ptr<CallInbox> inbox = weak_inbox.lock();
       if (engine == nullptr || inbox == nullptr) return;
-      for (PendingPtr& each : inbox->PopParked()) engine->Start(std::move(each));
+      for (RequestPtr& each : inbox->PopParked()) engine->Start(std::move(each));
     };
   }
   void SendParked() {
@@ -173,7 +140,7 @@ class RemoteBackend final : public BackendWithShortcut {
   }
   void PostBatch() {
     loop_->Post([engine = engine_, inbox = inbox_] {
-      for (PendingPtr& each : inbox->PopBatch()) engine->Start(std::move(each));
+      for (RequestPtr& each : inbox->PopBatch()) engine->Start(std::move(each));
     });
   }
 

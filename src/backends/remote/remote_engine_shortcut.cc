@@ -12,8 +12,8 @@
 namespace tenure::backends {
 
 void RemoteEngine::Use(std::shared_ptr<Shortcut> shortcut) {
-  Require(shortcut_ == nullptr && listeners_.empty(), "one shortcut comes before all sessions");
-  if (stopped_) return;
+  Require(shortcut_ == nullptr && subscriptions_.empty(), "one shortcut comes before all sessions");
+  if (phase_ == Phase::kStopped) return;
   shortcut_ = std::move(shortcut);
   shortcut_inbox_ = std::make_shared<Shortcut::Inbox>();
   // Stop() closes the inbox, so the Loop outlives each call of this function.
@@ -24,40 +24,31 @@ void RemoteEngine::Use(std::shared_ptr<Shortcut> shortcut) {
   };
 }
 
-void RemoteEngine::IndexCall(const PendingCall& call) {
-  if (call.sequence != 0) call_ids_[{call.session, call.sequence}] = call.request.id;
-}
-
 void RemoteEngine::OnShortcut(Shortcut::Delivery delivery) {
-  if (stopped_) return;
-  if (!std::exchange(indexes_calls_, true))
-    ForEachCall([this](const PendingCall& call) { IndexCall(call); });
+  if (phase_ == Phase::kStopped) return;
   TurnBudget budget(*loop_);
   std::uint64_t early = 0;
   for (Shortcut::Answer& answer : delivery.answers) early += OnEarlyAnswer(answer, budget) ? 1 : 0;
   for (Shortcut::Events& batch : delivery.events) early += OnEarlyEvents(batch, budget);
   shortcut_->CountEarly(early);
-  FlushSoon();
+  batcher_.FlushSoon();
   SendQueued();
 }
 
 bool RemoteEngine::OnEarlyAnswer(Shortcut::Answer& answer, TurnBudget& budget) {
-  const auto id = call_ids_.find({answer.session, answer.sequence});
-  if (id == call_ids_.end() || overtaken_.is_full()) return false;
-  PendingCall& call = *calls_.Find(id->second);
+  Request* const request = requests_.FindCommand(answer.session, answer.sequence);
+  if (request == nullptr || overtaken_.is_full()) return false;
   // Rule 3: with two copies under way, this could be the refusal of one while the other runs.
-  if (call.unresolved || !call.in_flight) return false;
+  if (request->may_have_run || request->stage != Stage::kInFlight) return false;
   // Rule 6: the connection is still expected to bring the leader's reply.
-  overtaken_.AddReply(call.request.id, answer.reply.size());
-  queue_.OnReturned(call);
-  Complete(call, {.id = call.request.id, .reply = std::move(answer.reply)}, budget);
+  overtaken_.AddReply(request->id(), answer.reply.size());
+  Complete(*request, {.id = request->id(), .reply = std::move(answer.reply)}, budget);
   return true;
 }
 
 std::uint64_t RemoteEngine::OnEarlyEvents(Shortcut::Events& batch, TurnBudget& budget) {
-  // Rule 4: the batch must continue what the listener has.
-  const auto listener = listeners_.find(batch.session);
-  if (listener == listeners_.end() || batch.after > listener->second.after) return 0;
+  // Rule 4: the batch must continue what the session has.
+  if (!subscriptions_.HasThrough(batch.session, batch.after)) return 0;
   std::uint64_t taken = 0;
   for (SessionEvent& event : batch.events) {
     if (overtaken_.is_full()) break;
@@ -65,7 +56,7 @@ std::uint64_t RemoteEngine::OnEarlyEvents(Shortcut::Events& batch, TurnBudget& b
     const std::size_t bytes = machine::EncodeEvent(event).size();
     if (!OnEvent(std::move(event), budget)) continue;
     ++taken;
-    if (listeners_.contains(batch.session)) overtaken_.AddEvent(batch.session, revision, bytes);
+    if (subscriptions_.contains(batch.session)) overtaken_.AddEvent(batch.session, revision, bytes);
   }
   return taken;
 }

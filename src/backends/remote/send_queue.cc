@@ -1,46 +1,42 @@
 #include "backends/remote/send_queue.h"
 
 #include <algorithm>
-#include <cstddef>
-#include <cstdint>
-#include <deque>
-#include <utility>
 
 #include "protocol/refusals.h"
 
 namespace tenure::backends {
 
-// Only the calls that wait for their own lane's places may be passed.
+// Only the requests that wait for their own lane's places may be passed.
 bool SendQueue::HasQueued(Lane lane) const {
-  return !lanes_[std::to_underlying(Lane::kUrgent)].empty() ||
-         !lanes_[std::to_underlying(lane)].empty();
+  return QueueOf(Lane::kUrgent).size > 0 || QueueOf(lane).size > 0;
 }
 
-void SendQueue::Add(PendingCall& call) {
-  call.queued = true;
-  lanes_[std::to_underlying(call.lane)].push_back(call.request.id);
+void SendQueue::Add(const Request& request) {
+  Queue& queue = QueueOf(request.lane);
+  queue.ids.push_back(request.id());
+  ++queue.size;
   ++queued_;
 }
 
-PendingCall* SendQueue::Pop(const NumberedTable<PendingPtr>& calls) {
-  if (queued_ == 0) return nullptr;
-  for (const Lane lane : {Lane::kUrgent, Lane::kLongReply, Lane::kOrdinary}) {
-    std::deque<std::uint64_t>& ids = lanes_[std::to_underlying(lane)];
-    while (!ids.empty() && HasRoom(lane)) {
-      PendingCall* const call = calls.Find(ids.front()).get();
-      ids.pop_front();
-      --queued_;
-      if (call == nullptr) continue;
-      call->queued = false;
-      return call;
-    }
+void SendQueue::Remove(const Request& request) {
+  Queue& queue = QueueOf(request.lane);
+  Require(queue.size > 0, "each queued request is counted");
+  --queued_;
+  if (--queue.size == 0) {
+    queue.ids.clear();
+  } else if (queue.ids.front() == request.id()) {
+    queue.ids.pop_front();
   }
-  return nullptr;
 }
 
-void SendQueue::Clear() {
-  lanes_ = {};
-  queued_ = 0;
+Request* SendQueue::FindNext(const NumberedTable<RequestPtr>& requests) {
+  for (const Lane lane : {Lane::kUrgent, Lane::kLongReply, Lane::kOrdinary}) {
+    Queue& queue = QueueOf(lane);
+    if (queue.size == 0 || !HasRoom(lane)) continue;
+    while (requests.Find(queue.ids.front()) == nullptr) queue.ids.pop_front();
+    return requests.Find(queue.ids.front()).get();
+  }
+  return nullptr;
 }
 
 void SendQueue::OnLongReply(std::size_t bytes) {

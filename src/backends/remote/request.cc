@@ -1,0 +1,52 @@
+#include "backends/remote/request.h"
+
+#include <variant>
+
+#include "client/session/call_state.h"
+
+namespace tenure::backends {
+namespace {
+
+RequestKind KindOfOperation(const Operation& operation, const CallOptions& options) {
+  if (std::holds_alternative<GetStatus>(operation) && !options.from_leader)
+    return RequestKind::kStatus;
+  if (IsForMember(operation)) return RequestKind::kMember;
+  return IsWrite(operation) ? RequestKind::kWrite : RequestKind::kRead;
+}
+
+bool Administers(const Operation& operation) {
+  return std::holds_alternative<InitCluster>(operation) ||
+         std::holds_alternative<ChangeMembers>(operation) ||
+         std::holds_alternative<ReadBackup>(operation);
+}
+
+bool StoresProgress(const Operation& operation) {
+  const auto* finish = std::get_if<FinishAttempt>(&operation);
+  return finish != nullptr ? finish->outcome != Outcome::kAbandoned
+                           : std::holds_alternative<Checkpoint>(operation);
+}
+
+}  // namespace
+
+Traits TraitsOf(const Command& command, const CallOptions& options) {
+  const Operation& operation = command.operation;
+  const RequestKind kind = KindOfOperation(operation, options);
+  const bool reserved = IsReserved(operation);
+  // A change of members is no kWrite request, but it changes the cluster too.
+  const bool changes =
+      kind == RequestKind::kWrite || std::holds_alternative<ChangeMembers>(operation);
+  return {.kind = kind,
+          .lane = reserved || options.urgent ? Lane::kUrgent : Lane::kOrdinary,
+          .reserved = reserved,
+          .changes = changes,
+          .outlives_session = command.sequence != 0 && !client_internal::IsWait(operation),
+          .renews = std::holds_alternative<RenewSession>(operation),
+          .stores_progress = StoresProgress(operation),
+          .closes = std::holds_alternative<CloseSession>(operation),
+          .administers = Administers(operation),
+          .retry = options.retry,
+          .insist = options.insist || reserved,
+          .settles = options.settles};
+}
+
+}  // namespace tenure::backends

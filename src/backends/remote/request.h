@@ -1,0 +1,94 @@
+// One request of a remote backend, from Backend::Call to its answer.
+#ifndef TENURE_BACKENDS_REMOTE_REQUEST_H_
+#define TENURE_BACKENDS_REMOTE_REQUEST_H_
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+
+#include "absl/status/status.h"
+#include "tenure/backend.h"
+#include "tenure/command.h"
+#include "tenure/transport.h"
+#include "tenure/types.h"
+
+namespace tenure::backends {
+
+// Where a request waits if it has no room in flight.
+enum class Lane : std::uint8_t {
+  kUrgent,     // reserved, or CallOptions::urgent
+  kLongReply,  // a member had no room for its reply, so few such requests are resent at a time
+  kOrdinary,
+};
+
+// What follows from a request's command and options. It never changes.
+struct Traits {
+  RequestKind kind = RequestKind::kWrite;
+  Lane lane = Lane::kOrdinary;
+  bool reserved = false;          // IsReserved()
+  bool changes = true;            // the command changes the cluster's state
+  bool outlives_session = false;  // the command's effect remains after its session ends
+  bool renews = false;            // a renewal, which overtakes queued requests
+  bool stores_progress = false;   // an attempt's outcome or checkpoint
+  bool closes = false;            // a CloseSession
+  bool administers = false;       // members can be too busy for it, and still serve other requests
+  bool retry = true;              // CallOptions::retry
+  bool insist = false;            // CallOptions::insist, or reserved
+  bool settles = false;           // CallOptions::settles
+
+  bool needs_leader() const { return kind != RequestKind::kStatus && kind != RequestKind::kMember; }
+};
+Traits TraitsOf(const Command& command, const CallOptions& options);
+
+// Where a request is. src/backends/remote/README.md has the transitions.
+enum class Stage : std::uint8_t {
+  kNew,          // not started yet
+  kHeld,         // a close that waits in CloseOrder for its session's outcomes
+  kAwaitsRoute,  // no connection takes it
+  kQueued,       // waits in the SendQueue for room in flight
+  kInFlight,     // sent on the present connection, and not answered
+  kPushedBack,   // refused for a member's full queue; each reply resends one such request
+  kPaused,       // a tick resends it, or ends it if it is abandoned
+  kDone,
+};
+
+// What members have said of a request. Only the error at its timeout depends on it.
+struct Refusals {
+  bool any_concerned_others = false;  // see Verdict::concerns_others
+  bool last_was_push_back = false;
+  absl::Status own;  // the last refusal, if that concerns only this request
+};
+
+struct RequestState {
+  // True if the object that CallOptions::wanted points to was destroyed. The request is then not
+  // sent again.
+  bool is_abandoned() const { return owner.has_value() && owner->expired(); }
+  bool may_have_happened() const {
+    return traits.changes && (may_have_run || stage == Stage::kInFlight);
+  }
+
+  // ---- Constant once the request is started.
+  Traits traits;
+  SessionId session = 0;
+  Sequence sequence = 0;
+  Instant deadline = Instant::InfiniteFuture();
+  std::optional<std::weak_ptr<const void>> owner;
+  Backend::Done done;
+
+  // ---- Only the RequestTable changes these.
+  Stage stage = Stage::kNew;
+  bool may_have_run = false;  // an earlier send has got no answer
+  Lane lane = Lane::kOrdinary;
+  int pause_ticks = 0;  // in kPaused and kPushedBack: the ticks that pass before one resends it
+  Refusals refusals;
+};
+struct Request : RequestState {
+  std::uint64_t id() const { return message.id; }
+
+  ClientRequest message;
+};
+using RequestPtr = std::unique_ptr<Request>;
+
+}  // namespace tenure::backends
+
+#endif  // TENURE_BACKENDS_REMOTE_REQUEST_H_
