@@ -4,6 +4,7 @@
 #include "readiness_check.cc"
 #include "replica.cc"
 #include "replica_log.cc"
+#include "replica_plan.cc"
 #include "schemes.cc"
 #include "start_member.cc"
 #include "unused_data.cc"
