@@ -96,8 +96,8 @@ enum class Busy : std::uint8_t {
 };
 
 // Replies of at least this length may be dropped (Refusal::kUncertain) if too much waits to be
-// sent.
-inline constexpr std::size_t kLongReplyBytes = 4 << 10;
+// sent. The shorter replies to all requests that a client has in flight take at most 2 MiB.
+inline constexpr std::size_t kLongReplyBytes = 256;
 
 // What a member tells a client about its cluster. A client in the member's own process gets only
 // `member` and `leader`, because it cannot choose another member.

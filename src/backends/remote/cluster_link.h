@@ -65,6 +65,8 @@ class ClusterLink final : private MemberConnection::Owner {
   // it before sending a request if no other is unanswered.
   Link& link() { return current().link(); }
   void StartWaiting() { current().StartWaiting(); }
+  // The leader's last sign of life, or StartWaiting(). Long ago unless reaches_leader().
+  Instant leader_heard_at() const { return reaches_leader() ? current_->heard() : Instant(); }
   // The address of the connection in use, or else of the last one that was used or dialled.
   const std::string& address() const { return address_; }
   BufferPool& buffers() { return buffers_; }

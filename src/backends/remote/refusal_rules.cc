@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/require.h"
+#include "client/errors/describe.h"
 #include "machine/codec.h"
 #include "protocol/refusals.h"
 #include "tenure/errors.h"
@@ -83,10 +84,12 @@ absl::Status ClosedStatus(const RequestState& request) {
 
 absl::Status TimeoutStatus(const RequestState& request, const TimeoutFacts& facts) {
   absl::Status cause = facts.trouble;
-  if (!request.refusals.own.ok() && (cause.ok() || facts.has_route)) cause = request.refusals.own;
+  if (!request.refusals.own.ok() && !facts.is_crowded_out && (cause.ok() || facts.has_route))
+    cause = request.refusals.own;
   // Any other trouble, such as a leader that has gone silent, is the better explanation.
   if (IsFullQueue(cause) ||
       (facts.is_crowded_out && (cause.ok() || absl::IsResourceExhausted(cause)))) {
+    if (!request.traits.changes) return client_internal::OverloadStatus();
     cause = WithRetryAfter(
         absl::UnavailableError(absl::StrCat(
             facts.address, ": the cluster is overloaded; send fewer calls, or try later")),

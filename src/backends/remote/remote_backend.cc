@@ -51,6 +51,7 @@ class RemoteBackend final : public BackendWithShortcut {
     request.traits = TraitsOf(command, options);
     request.session = command.session;
     request.sequence = command.sequence;
+    request.timeout = options.timeout;
     if (options.timeout != absl::InfiniteDuration())
       request.deadline = loop_->Now() + options.timeout;
     if (!options.wanted.expired()) request.owner = std::move(options.wanted);

@@ -31,8 +31,8 @@ struct RemoteBackendOptions {
   ClusterId cluster = {};
   // Every link leads to the member in this process, which forwards requests by itself.
   bool own_member = false;
-  // The limit on pending calls. Further calls fail with kResourceExhausted, except those that renew
-  // or release something.
+  // The limit on pending reads, and that on other calls. Further calls fail with
+  // kResourceExhausted, except those that renew or release something.
   std::size_t calls_max = 65536;
   // How long the backend's destructor waits for answers to closes and unlocks that were sent
   // already, if a member is connected. Tests on simulated time set it to zero.

@@ -26,6 +26,9 @@ void Prefetch(const void* address) {
 RemoteEngine::RemoteEngine(Loop* loop, LinkFactory factory, const RemoteBackendOptions& options)
     : loop_(loop),
       calls_max_(options.calls_max),
+      too_many_calls_(WithRetryAfter(absl::ResourceExhaustedError(absl::StrCat(
+                                         calls_max_, " calls are under way; try again later")),
+                                     kBusyPause)),
       cluster_(loop, std::move(factory), options, this) {}
 
 void RemoteEngine::Start(RequestPtr request) {
@@ -33,11 +36,9 @@ void RemoteEngine::Start(RequestPtr request) {
   absl::Status refused;
   if (phase_ != Phase::kRunning) {
     refused = ClosedStatus(*request);
-  } else if (requests_.size() >= calls_max_ && !request->traits.reserved) {
+  } else if (requests_.CountLike(request->traits) >= calls_max_ && !request->traits.reserved) {
     // Reserved requests, such as releases, need no limit, because each belongs to an earlier grant.
-    refused = WithRetryAfter(absl::ResourceExhaustedError(
-                                 absl::StrCat(calls_max_, " calls are under way; try again later")),
-                             kBusyPause);
+    refused = too_many_calls_;
   }
   if (!refused.ok()) {
     // Posted, because a caller that retries at once would otherwise recurse.
@@ -47,9 +48,7 @@ void RemoteEngine::Start(RequestPtr request) {
   }
   ArmTick();
   Request& started = *request;
-  Run(started, [&] {
-    return requests_.Start(std::move(request), reach(), [this] { return loop_->Now(); });
-  });
+  Run(started, [&] { return requests_.Start(std::move(request), reach(), Clock()); });
 }
 
 // ---- The connection
@@ -137,6 +136,7 @@ void RemoteEngine::OnReply(const ClientReply& reply, TurnBudget& budget) {
   Request* const request = requests_.Find(reply.id);
   // A reply is late if its request has timed out, or if the shortcut has answered it.
   if (request == nullptr || request->stage != Stage::kInFlight) {
+    requests_.OnLateReply(reply.id, reply.reply.size());
     if (overtaken_.RemoveReply(reply.id) && reply.refusal == Refusal::kNone) OnServed(nullptr);
     return;
   }
@@ -153,7 +153,8 @@ void RemoteEngine::OnServed(const Request* served) {
 
 void RemoteEngine::OnRefusal(Request& request, const ClientReply& reply) {
   absl::Status trouble = TroubleStatus(cluster_.address(), reply);
-  const Verdict verdict = requests_.OnRefusal(request, reply.refusal, BusyOf(reply), trouble);
+  const Verdict verdict =
+      requests_.OnRefusal(request, reply.refusal, BusyOf(reply), trouble, Clock());
   if (verdict.concerns_others) cluster_.NoteRefusal(std::move(trouble));
   Notify(request, verdict.notice);
   if (verdict.resend == Verdict::Resend::kNever) Fail(request, FailureStatus(verdict, reply));
@@ -162,7 +163,7 @@ void RemoteEngine::OnRefusal(Request& request, const ClientReply& reply) {
 // ---- The end of a request
 
 void RemoteEngine::Complete(Request& request, const ClientReply& reply, TurnBudget& budget) {
-  RequestPtr ended = requests_.OnReply(request, reply.reply.size());
+  RequestPtr ended = requests_.OnReply(request, reply.reply.size(), Clock());
   if (requests_.NextPushedBack() != nullptr) ResendPushedBack();
   if (request.traits.renews || MayCallBack(budget)) {
     std::move(request.done)(AnswerTo(request, reply));
@@ -179,6 +180,17 @@ void RemoteEngine::Fail(Request& request, absl::Status why) {
   RequestPtr ended = requests_.Remove(request);
   std::move(ended->done)(std::move(why));
   AfterCallback(std::move(ended));
+}
+
+void RemoteEngine::TimeOut(Request& request) {
+  const bool is_leader_heard =
+      (cluster_.leader_heard_at() + request.timeout).Reached(request.deadline);
+  const TimeoutFacts facts = {
+      .address = cluster_.address(),
+      .trouble = last_error(),
+      .has_route = request.stage != Stage::kHeld && HasRoute(request, reach()),
+      .is_crowded_out = requests_.IsCrowdedOut(request, is_leader_heard)};
+  Fail(request, TimeoutStatus(request, facts));
 }
 
 void RemoteEngine::AfterCallback(RequestPtr ended) {
@@ -210,12 +222,7 @@ void RemoteEngine::CarryOut(Request& request, RequestAction action, bool awaited
       if (action == RequestAction::kSendAtOnce) batcher_.Flush();
       return;
     case RequestAction::kTimeOut:
-      return Fail(request,
-                  TimeoutStatus(request, {.address = cluster_.address(),
-                                          .trouble = last_error(),
-                                          .has_route = request.stage != Stage::kHeld &&
-                                                       HasRoute(request, reach()),
-                                          .is_crowded_out = requests_.IsCrowdedOut(request)}));
+      return TimeOut(request);
     case RequestAction::kCancel:
       return Fail(request, absl::CancelledError("the caller no longer waits for this call"));
   }

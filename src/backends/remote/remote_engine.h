@@ -64,6 +64,10 @@ class RemoteEngine final : private ClusterLink::User,
 
   // Why the cluster does not answer, for error messages. OK if no problem is known.
   absl::Status last_error() const { return cluster_.last_error(); }
+  // See Backend::LeaderHeardAt(). A reply counts as new until its callback has run.
+  Instant LeaderHeardAt() const {
+    return callbacks_.idle() ? cluster_.leader_heard_at() : loop_->Now();
+  }
 
  private:
   enum class Phase : std::uint8_t { kRunning, kDraining, kStopped };
@@ -72,7 +76,7 @@ class RemoteEngine final : private ClusterLink::User,
   Route::Demand::Needs needs() const override;
   bool HasReservedRequest() const override { return requests_.has_reserved(); }
   bool AwaitsAnswer() const override {
-    return requests_.in_flight() > 0 || subscriptions_.awaits_reply() || overtaken_.has_replies();
+    return requests_.awaits_reply() || subscriptions_.awaits_reply() || overtaken_.has_replies();
   }
   bool HasUnrepeatableRequest() override;
   bool HasResentRequest() override;
@@ -96,6 +100,7 @@ class RemoteEngine final : private ClusterLink::User,
   // ---- The end of a request
   void Complete(Request& request, const ClientReply& reply, TurnBudget& budget);
   void Fail(Request& request, absl::Status why);
+  void TimeOut(Request& request);
   void AfterCallback(RequestPtr ended);
 
   // ---- Actions
@@ -113,6 +118,9 @@ class RemoteEngine final : private ClusterLink::User,
   void SendQueued();
   void ResendPushedBack();  // the first one that is still wanted
   void SendCloses(SessionId session, bool is_in_hurry);
+  auto Clock() const {
+    return [loop = loop_] { return loop->Now(); };
+  }
   void ArmTick();
   void OnTick();
 
@@ -135,6 +143,7 @@ class RemoteEngine final : private ClusterLink::User,
 
   Loop* const loop_;
   const std::size_t calls_max_;
+  const absl::Status too_many_calls_;  // made once, because a flood can need it very often
   Phase phase_ = Phase::kRunning;
 
   RequestTable requests_;

@@ -26,6 +26,16 @@ bool StoresProgress(const Operation& operation) {
                            : std::holds_alternative<Checkpoint>(operation);
 }
 
+Lane LaneOf(bool is_urgent, bool changes) {
+  if (is_urgent) return Lane::kUrgent;
+  return changes ? Lane::kOrdinary : Lane::kRead;
+}
+
+std::uint8_t ReplyKindOf(const Operation& operation) {
+  const auto* const values = std::get_if<ReadValues>(&operation);
+  return values != nullptr && values->by_prefix ? kReplyKinds - 1 : operation.index();
+}
+
 }  // namespace
 
 Traits TraitsOf(const Command& command, const CallOptions& options) {
@@ -36,7 +46,7 @@ Traits TraitsOf(const Command& command, const CallOptions& options) {
   const bool changes =
       kind == RequestKind::kWrite || std::holds_alternative<ChangeMembers>(operation);
   return {.kind = kind,
-          .lane = reserved || options.urgent ? Lane::kUrgent : Lane::kOrdinary,
+          .lane = LaneOf(reserved || options.urgent, changes),
           .reserved = reserved,
           .changes = changes,
           .outlives_session = command.sequence != 0 && !client_internal::IsWait(operation),
@@ -46,7 +56,8 @@ Traits TraitsOf(const Command& command, const CallOptions& options) {
           .administers = Administers(operation),
           .retry = options.retry,
           .insist = options.insist || reserved,
-          .settles = options.settles};
+          .settles = options.settles,
+          .reply_kind = ReplyKindOf(operation)};
 }
 
 }  // namespace tenure::backends

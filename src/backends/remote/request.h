@@ -2,11 +2,14 @@
 #ifndef TENURE_BACKENDS_REMOTE_REQUEST_H_
 #define TENURE_BACKENDS_REMOTE_REQUEST_H_
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <variant>
 
 #include "absl/status/status.h"
+#include "absl/time/time.h"
 #include "tenure/backend.h"
 #include "tenure/command.h"
 #include "tenure/transport.h"
@@ -19,7 +22,11 @@ enum class Lane : std::uint8_t {
   kUrgent,     // reserved, or CallOptions::urgent
   kLongReply,  // a member had no room for its reply, so few such requests are resent at a time
   kOrdinary,
+  kRead,  // changes nothing; the ReadWindow limits these requests
 };
+
+// One for each operation, and one for lists of values.
+inline constexpr std::size_t kReplyKinds = std::variant_size_v<Operation::variant> + 1;
 
 // What follows from a request's command and options. It never changes.
 struct Traits {
@@ -35,6 +42,8 @@ struct Traits {
   bool retry = true;              // CallOptions::retry
   bool insist = false;            // CallOptions::insist, or reserved
   bool settles = false;           // CallOptions::settles
+
+  std::uint8_t reply_kind = 0;  // below kReplyKinds; replies of one kind have similar lengths
 
   bool needs_leader() const { return kind != RequestKind::kStatus && kind != RequestKind::kMember; }
 };
@@ -71,6 +80,7 @@ struct RequestState {
   Traits traits;
   SessionId session = 0;
   Sequence sequence = 0;
+  absl::Duration timeout;
   Instant deadline = Instant::InfiniteFuture();
   std::optional<std::weak_ptr<const void>> owner;
   Backend::Done done;
@@ -80,6 +90,7 @@ struct RequestState {
   bool may_have_run = false;  // an earlier send has got no answer
   Lane lane = Lane::kOrdinary;
   int pause_ticks = 0;  // in kPaused and kPushedBack: the ticks that pass before one resends it
+  std::size_t reply_bytes = 0;  // in flight in Lane::kRead: its share of the ReadWindow
   Refusals refusals;
 };
 struct Request : RequestState {

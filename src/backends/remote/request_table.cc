@@ -21,7 +21,7 @@ bool AwaitsResend(Stage stage) {
 
 // ---- Events
 
-RequestAction RequestTable::Start(RequestPtr added, Reach reach, absl::FunctionRef<Instant()> now) {
+RequestAction RequestTable::Start(RequestPtr added, Reach reach, Now now) {
   Request& request = *added;
   request.message.id = ++last_id_;
   request.lane = request.traits.lane;
@@ -42,7 +42,10 @@ RequestAction RequestTable::OnConnected(Request& request, Reach reach) {
 
 RequestAction RequestTable::OnTick(Request& request, Reach reach, Instant now) {
   Require(IsStarted(request), "only a started request gets a tick");
-  if (now.Reached(request.deadline)) return RequestAction::kTimeOut;
+  if (now.Reached(request.deadline)) {
+    if (request.stage == Stage::kQueued && request.lane == Lane::kRead) queue_.OnGaveUp(request);
+    return RequestAction::kTimeOut;
+  }
   if (request.stage == Stage::kInFlight) return RequestAction::kNone;
   if (request.is_abandoned()) return RequestAction::kCancel;
   if (!AwaitsResend(request.stage) || !HasRoute(request, reach)) return RequestAction::kNone;
@@ -59,15 +62,17 @@ RequestAction RequestTable::OnTurn(Request& request, Reach reach) {
 }
 
 Verdict RequestTable::OnRefusal(Request& request, Refusal refusal, Busy busy,
-                                const absl::Status& trouble) {
+                                const absl::Status& trouble, Now now) {
   using enum Verdict::Resend;
   const Verdict verdict = Decide(request.traits, request.may_have_run, refusal, busy);
+  if (verdict.resend == kInTurn && request.lane == Lane::kRead) queue_.reads().OnPushedBack(now());
   Move(request, Stage::kInFlight, verdict.resend == kInTurn ? Stage::kPushedBack : Stage::kPaused);
   if (verdict.resend == kInTurn || verdict.resend == kAfterPause)
     request.pause_ticks = static_cast<int>(kBusyPause / kRequestTick);
   // A change of the leader refuses a request once, and should not slow its resend. A member that
   // has no room for long replies refuses most of them again and again.
-  if (verdict.may_have_run && request.may_have_run && !request.traits.reserved)
+  if (verdict.may_have_run && request.may_have_run && !request.traits.reserved &&
+      request.lane != Lane::kRead)
     request.lane = Lane::kLongReply;
   request.may_have_run |= verdict.may_have_run;
   request.refusals.last_was_push_back = busy == Busy::kQueueFull;
@@ -82,14 +87,17 @@ void RequestTable::NoteRefusal(Request& request, const Verdict& verdict,
     ++refused_;
 }
 
-RequestPtr RequestTable::OnReply(Request& request, std::size_t bytes) {
-  if (bytes >= kLongReplyBytes) queue_.OnLongReply(bytes);
+RequestPtr RequestTable::OnReply(Request& request, std::size_t bytes, Now now) {
+  if (request.lane == Lane::kRead) queue_.reads().OnReply(request, bytes, now);
+  if (request.lane == Lane::kLongReply) queue_.OnLongReply(bytes);
   Move(request, Stage::kInFlight, Stage::kDone);
   return requests_.Extract(request.id());
 }
 
 RequestPtr RequestTable::Remove(Request& request) {
   Require(IsStarted(request), "a request ends once");
+  if (request.stage == Stage::kInFlight && request.lane == Lane::kRead)
+    queue_.reads().OnOverdue(request);
   Move(request, request.stage, Stage::kDone);
   return requests_.Extract(request.id());
 }
@@ -105,6 +113,7 @@ std::vector<std::uint64_t> RequestTable::OnDisconnected(bool none_ran) {
     Move(request, request.stage, Stage::kAwaitsRoute);
     request.lane = request.traits.lane;
   });
+  queue_.reads().OnDisconnected();
   Require(queue_.in_flight() == 0 && pushed_back_.empty(), "no request outlasts its connection");
   return lost;
 }
@@ -133,6 +142,9 @@ RequestAction RequestTable::Offer(Request& request, Stage from, Reach reach) {
 void RequestTable::Move(Request& request, Stage from, Stage to) {
   Require(request.stage == from && from != Stage::kDone && to != Stage::kNew,
           "a request moves on from its own stage");
+  request.stage = to;
+  request.pause_ticks = 0;
+
   if (from == Stage::kNew) {
     counts_.Add(request.traits, 1);
     if (command_ids_.has_value()) IndexCommand(request);
@@ -146,8 +158,6 @@ void RequestTable::Move(Request& request, Stage from, Stage to) {
     Require(pushed_back_.erase(ResendRank(request)) == 1, "each request that is pushed back waits");
   }
 
-  request.stage = to;
-  request.pause_ticks = 0;
   if (request.traits.stores_progress) closes_.OnOutcomeMoved(request.session, from, to);
 
   if (to == Stage::kInFlight) {
@@ -189,7 +199,9 @@ bool RequestTable::AnyOf(absl::FunctionRef<bool(const Request&)> matches) const 
   return is_found;
 }
 
-bool RequestTable::IsCrowdedOut(const Request& request) const {
+bool RequestTable::IsCrowdedOut(const Request& request, bool is_leader_heard) const {
+  // A full window means overload while the leader answers, and an outage otherwise.
+  if (request.lane == Lane::kRead && queue_.has_queued_reads() && is_leader_heard) return true;
   return request.refusals.last_was_push_back ||
          (request.stage == Stage::kQueued && !pushed_back_.empty());
 }

@@ -52,10 +52,13 @@ enum class RequestAction : std::uint8_t {
 // only commands that are answered or will not be sent again.
 class RequestTable {
  public:
+  // Returns the event's time. Most starts and replies need none, and so read no clock.
+  using Now = absl::FunctionRef<Instant()>;
+
   // ---- Events of one request
 
-  // Gives the request its id. Only a close that is held reads `now`.
-  RequestAction Start(RequestPtr added, Reach reach, absl::FunctionRef<Instant()> now);
+  // Gives the request its id.
+  RequestAction Start(RequestPtr added, Reach reach, Now now);
   // For each request, oldest first, when `reach` has grown.
   RequestAction OnConnected(Request& request, Reach reach);
   // For each request, oldest first, every kRequestTick.
@@ -63,10 +66,13 @@ class RequestTable {
   // For a request that one of the methods Next...() has returned.
   RequestAction OnTurn(Request& request, Reach reach);
   // `trouble` is TroubleStatus(). If the Verdict resends nothing, call Remove() next.
-  Verdict OnRefusal(Request& request, Refusal refusal, Busy busy, const absl::Status& trouble);
+  Verdict OnRefusal(Request& request, Refusal refusal, Busy busy, const absl::Status& trouble,
+                    Now now);
   // These two end the request. OnReply() is for a reply of `bytes` from the state machine.
-  RequestPtr OnReply(Request& request, std::size_t bytes);
+  RequestPtr OnReply(Request& request, std::size_t bytes, Now now);
   RequestPtr Remove(Request& request);
+  // A reply or a refusal has come for a request that has ended.
+  void OnLateReply(std::uint64_t id, std::size_t bytes) { queue_.reads().OnLateReply(id, bytes); }
 
   // ---- Events of all requests
 
@@ -94,13 +100,14 @@ class RequestTable {
   void ForEach(auto visit) const {
     requests_.ForEach([&visit](const RequestPtr& request) { visit(*request); });
   }
-  bool AnyOf(absl::FunctionRef<bool(const Request&)> matches) const;  // takes O(size())
+  bool AnyOf(absl::FunctionRef<bool(const Request&)> matches) const;  // takes O(n)
 
   bool IsCloseInHurry(const Request& request, Instant now) const {
     return request.stage == Stage::kHeld && closes_.IsInHurry(request, now);
   }
-  // See TimeoutFacts::is_crowded_out.
-  bool IsCrowdedOut(const Request& request) const;
+  // See TimeoutFacts::is_crowded_out. `is_leader_heard`: the leader has sent something since the
+  // request's start.
+  bool IsCrowdedOut(const Request& request, bool is_leader_heard) const;
   // True if a request other than `served` waits after a refusal that concerns others. `served` may
   // be null.
   bool HasRefusedBeside(const Request* served) const {
@@ -108,7 +115,12 @@ class RequestTable {
   }
 
   bool empty() const { return requests_.empty(); }
-  std::size_t size() const { return requests_.size(); }
+  // The requests in the same class as one with `traits`. Reads are a class of their own, so that a
+  // flood of them leaves room for commands.
+  std::size_t CountLike(const Traits& traits) const {
+    return traits.lane == Lane::kRead ? counts_.reads : requests_.size() - counts_.reads;
+  }
+  bool awaits_reply() const { return queue_.in_flight() > 0 || queue_.awaits_late_replies(); }
   std::size_t in_flight() const { return queue_.in_flight(); }
   bool needs_leader() const { return counts_.for_leader > 0; }
   bool has_reserved() const { return counts_.reserved > 0; }
@@ -128,11 +140,13 @@ class RequestTable {
     void Add(const Traits& traits, int change) {
       for_leader += traits.needs_leader() ? change : 0;
       reserved += traits.reserved ? change : 0;
+      reads += traits.lane == Lane::kRead ? change : 0;
       settling += traits.settles ? change : 0;
     }
 
     int for_leader = 0;
     int reserved = 0;
+    int reads = 0;
     int settling = 0;
   };
   using CommandIds = absl::flat_hash_map<std::pair<SessionId, Sequence>, std::uint64_t>;

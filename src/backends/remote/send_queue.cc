@@ -1,6 +1,7 @@
 #include "backends/remote/send_queue.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "protocol/refusals.h"
 
@@ -8,7 +9,9 @@ namespace tenure::backends {
 
 // Only the requests that wait for their own lane's places may be passed.
 bool SendQueue::HasQueued(Lane lane) const {
-  return QueueOf(Lane::kUrgent).size > 0 || QueueOf(lane).size > 0;
+  if (QueueOf(Lane::kUrgent).size > 0 || QueueOf(lane).size > 0) return true;
+  if (lane == Lane::kRead) return QueueOf(Lane::kOrdinary).size > 0;
+  return lane == Lane::kOrdinary && has_queued_reads() && reads_.HasRoom();
 }
 
 void SendQueue::Add(const Request& request) {
@@ -24,23 +27,39 @@ void SendQueue::Remove(const Request& request) {
   --queued_;
   if (--queue.size == 0) {
     queue.ids.clear();
+    if (request.lane == Lane::kRead) gave_up_after_ = absl::ZeroDuration();
   } else if (queue.ids.front() == request.id()) {
     queue.ids.pop_front();
+  } else if (queue.ids.back() == request.id()) {
+    queue.ids.pop_back();
   }
 }
 
 Request* SendQueue::FindNext(const NumberedTable<RequestPtr>& requests) {
-  for (const Lane lane : {Lane::kUrgent, Lane::kLongReply, Lane::kOrdinary}) {
-    Queue& queue = QueueOf(lane);
-    if (queue.size == 0 || !HasRoom(lane)) continue;
-    while (requests.Find(queue.ids.front()) == nullptr) queue.ids.pop_front();
-    return requests.Find(queue.ids.front()).get();
+  std::array order = {Lane::kUrgent, Lane::kLongReply, Lane::kOrdinary, Lane::kRead};
+  if (is_turn_of_reads_) std::swap(order[2], order[3]);
+  for (const Lane lane : order) {
+    if (QueueOf(lane).size == 0 || !HasRoom(lane)) continue;
+    is_turn_of_reads_ = lane != Lane::kRead;
+    return NextIn(lane, requests);
   }
   return nullptr;
 }
 
+// If reads time out in the queue, its oldest read will probably be next, and a reply to it would
+// come too late. So the newest read goes first, unless the oldest may wait twice as long as those.
+Request* SendQueue::NextIn(Lane lane, const NumberedTable<RequestPtr>& requests) {
+  std::deque<std::uint64_t>& ids = QueueOf(lane).ids;
+  while (requests.Find(ids.front()) == nullptr) ids.pop_front();
+  Request* const oldest = requests.Find(ids.front()).get();
+  if (lane != Lane::kRead || oldest->timeout >= 2 * gave_up_after_) return oldest;
+  while (requests.Find(ids.back()) == nullptr) ids.pop_back();
+  return requests.Find(ids.back()).get();
+}
+
 void SendQueue::OnLongReply(std::size_t bytes) {
-  long_in_flight_max_ = std::max<std::size_t>(1, kLongRepliesBytesMax / bytes);
+  long_in_flight_max_ =
+      std::max<std::size_t>(1, kLongRepliesBytesMax / std::max(bytes, kLongReplyBytes));
 }
 
 }  // namespace tenure::backends

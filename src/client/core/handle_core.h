@@ -162,21 +162,30 @@ Result<T> Await(SessionPtr session, Start&& start) {  // NOLINT(performance-unne
 }
 
 // Sends an operation that needs no session: a read, or a change of the cluster itself. T is the
-// expected type of Reply::result.
+// expected type of Reply::result. `group` logs a timeout for overload.
+template <typename T>
+void Read(Backend& backend, std::weak_ptr<const SessionGroup> group, Operation operation,
+          absl::Duration timeout, absl::AnyInvocable<void(absl::StatusOr<T>) &&> done) {
+  Command command;
+  command.machine_version = VersionFor(operation);
+  command.operation = std::move(operation);
+  auto on_answer = [group = std::move(group), &loop = backend.loop(),
+                    done = std::move(done)](absl::StatusOr<Reply> answer) mutable noexcept {
+    if (const auto logs = IsOverload(answer.status()) ? group.lock() : nullptr)
+      logs->WarnOfOverload(loop.Now(), loop);
+    if (!answer.ok()) return std::move(done)(answer.status());
+    T* result = std::get_if<T>(&answer->result);
+    if (result == nullptr) return std::move(done)(RefusalStatus(*answer));
+    std::move(done)(std::move(*result));
+  };
+  backend.Call(std::move(command), {.timeout = timeout}, std::move(on_answer));
+}
 template <typename T>
 void Read(const HandleCore& core, Operation operation, absl::Duration timeout,
           absl::AnyInvocable<void(absl::StatusOr<T>) &&> done) {
   if (core.Refuses(done)) return;
-  Command command;
-  command.machine_version = VersionFor(operation);
-  command.operation = std::move(operation);
-  core.backend().Call(std::move(command), {.timeout = timeout},
-                      [done = std::move(done)](absl::StatusOr<Reply> answer) mutable noexcept {
-                        if (!answer.ok()) return std::move(done)(answer.status());
-                        T* result = std::get_if<T>(&answer->result);
-                        if (result == nullptr) return std::move(done)(RefusalStatus(*answer));
-                        std::move(done)(std::move(*result));
-                      });
+  Read(core.backend(), core.group()->weak_from_this(), std::move(operation), timeout,
+       std::move(done));
 }
 template <typename T>
 void Read(const std::shared_ptr<HandleCore>& core, Operation operation, absl::Duration timeout,

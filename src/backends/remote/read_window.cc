@@ -1,0 +1,59 @@
+#include "backends/remote/read_window.h"
+
+#include <algorithm>
+
+#include "base/require.h"
+
+namespace tenure::backends {
+namespace {
+
+// A read counts this much before the first reply of its kind. Replies of up to 4 KiB, which a
+// member of 0.7.0 never refuses, then fill at most half of its queue.
+constexpr std::size_t kUnknownReplyBytes = 1024;
+// The newest reply makes up an eighth of the mean, as for TCP's round trip (RFC 6298).
+constexpr std::size_t kRepliesInMean = 8;
+
+}  // namespace
+
+void ReadWindow::OnSent(Request& read) {
+  const std::size_t mean = mean_bytes_.at(read.traits.reply_kind);
+  read.reply_bytes = mean == 0 ? kUnknownReplyBytes : std::max(mean, kLongReplyBytes);
+  bytes_ += read.reply_bytes;
+  limit_.OnSent();
+}
+
+void ReadWindow::OnReturned(const Request& read) {
+  Require(bytes_ >= read.reply_bytes, "each read in flight has its share");
+  bytes_ -= read.reply_bytes;
+  limit_.OnReturned(read.stage == Stage::kPushedBack);
+}
+
+void ReadWindow::OnReply(const Request& read, std::size_t bytes, absl::FunctionRef<Instant()> now) {
+  Learn(read.traits.reply_kind, bytes);
+  if (limit_.applies()) limit_.OnServed(now());
+}
+
+void ReadWindow::OnOverdue(const Request& read) {
+  overdue_[read.id()] = {read.traits.reply_kind, read.reply_bytes};
+  bytes_ += read.reply_bytes;
+}
+
+void ReadWindow::OnLateReply(std::uint64_t id, std::size_t bytes) {
+  const auto late = overdue_.extract(id);
+  if (late.empty()) return;
+  bytes_ -= late.mapped().reply_bytes;
+  if (bytes > 0) Learn(late.mapped().reply_kind, bytes);
+}
+
+void ReadWindow::OnDisconnected() {
+  for (const auto& [id, late] : overdue_) bytes_ -= late.reply_bytes;
+  overdue_.clear();
+}
+
+void ReadWindow::Learn(std::uint8_t reply_kind, std::size_t bytes) {
+  std::size_t& mean = mean_bytes_.at(reply_kind);
+  mean = std::max<std::size_t>(
+      1, mean == 0 ? bytes : ((kRepliesInMean - 1) * mean + bytes) / kRepliesInMean);
+}
+
+}  // namespace tenure::backends
