@@ -316,8 +316,8 @@ CallPtr CallTable::NextToSend(Instant now) {
 CallActions CallTable::OnTurn(const CallPtr& call, Instant now) {
   Require(call->stage == Stage::kBacklog, "only a call of the backlog gets a turn");
   CallActions actions;
-  // The timers of a busy Loop are late, and a wait must not be sent after its deadline.
-  if (call->is_wait && now.Reached(call->deadline)) {
+  // The timers of a busy Loop are late, and such a call must not be sent after its deadline.
+  if (call->is_droppable() && now.Reached(call->deadline)) {
     actions.time_out_later = true;
   } else {
     Send(call, actions);

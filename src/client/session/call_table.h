@@ -26,7 +26,7 @@ struct CallActions {
   enum class Timer : std::uint8_t {
     kUnchanged,
     kShared,     // watch the deadline with the timer that the sent calls share
-    kInBacklog,  // like kShared, but like kOwn if the deadline is near
+    kInBacklog,  // like kShared, but add the call to DueCalls if its deadline is near
     kOwn,        // set a timer of its own for the deadline
     kUndo,       // set a timer that ends the caller's wait for the undo
   };

@@ -11,6 +11,8 @@ namespace tenure::client_internal {
 namespace {
 
 constexpr absl::Duration kBacklogScanEveryMin = absl::Milliseconds(100);
+// After this time, a batch of timeouts lets the Loop do its other work.
+constexpr absl::Duration kExpiryBatchMax = absl::Milliseconds(1);
 
 }  // namespace
 
@@ -63,11 +65,36 @@ void SessionCore::OnSharedTimer() {
   for (const CallPtr& call : calls_.backlog().queue(Rank::kNew)) WatchInBacklog(call, next_scan);
 }
 
-// Under overload, a timer for each call of the backlog would cost a quarter of the Loop's time.
-// So a call gets its own timer only if its deadline is before `next_scan`.
+// A call whose deadline is before `next_scan` joins the due calls. Each scan watches the others.
 void SessionCore::WatchInBacklog(const CallPtr& call, Instant next_scan) {
   if (call->caller != Caller::kWaiting) return;
-  next_scan.Reached(call->deadline) ? SetOwnTimer(call) : WatchDeadline(call->deadline);
+  if (!next_scan.Reached(call->deadline)) return WatchDeadline(call->deadline);
+  if (due_.Add(call)) WatchDueCalls();
+}
+
+void SessionCore::WatchDueCalls() {
+  if (due_.empty()) return;
+  due_timer_ = loop().At(due_.earliest(), [weak = weak_from_this()] {
+    if (const SessionPtr self = weak.lock()) self->ExpireSoon();
+  });
+}
+
+void SessionCore::ExpireSoon() {
+  callbacks_->RunLater([weak = weak_from_this()] {
+    if (const SessionPtr self = weak.lock()) self->ExpireDueCalls();
+  });
+}
+
+void SessionCore::ExpireDueCalls() {
+  const Instant end = loop().Now() + kExpiryBatchMax;
+  for (Instant now = loop().Now(); !now.Reached(end); now = loop().Now()) {
+    ScopedLock lock(mutex_);
+    const CallPtr call = due_.PopOverdue(now);
+    if (call == nullptr) return WatchDueCalls();
+    lock.unlock();
+    OnTimeout(call);
+  }
+  ExpireSoon();
 }
 
 void SessionCore::RemindOf(const CallPtr& call, absl::Duration delay,
