@@ -58,7 +58,8 @@ class SharedValue {
   const std::string& name() const;
 
   // Returns the present value, with revision 0 if it is absent. It shows every write that has
-  // returned before this call. Costs as much as Mutex::Inspect.
+  // returned before this call. If the session has an unanswered write of this value, Get first
+  // waits for that answer, within `timeout`. Otherwise it costs as much as Mutex::Inspect.
   absl::StatusOr<StoredValue> Get(DurationArg timeout = absl::Seconds(5)) const;
   void Get(DurationArg timeout,
            absl::AnyInvocable<void(absl::StatusOr<StoredValue>) &&> done) const;
@@ -70,9 +71,11 @@ class SharedValue {
   //   kAborted             The value's revision is not `if_revision`
   //   kInvalidArgument     `bytes` exceed ClusterLimits::value_bytes
   //   kResourceExhausted   The value is new, and the limit `values` or a quota is reached
-  //   kDeadlineExceeded    The write goes on in the background. It takes effect at most once, and
-  //                        before the session's next write of this value
-  //   kUnknown             The session ended before an answer came: call Get
+  //   kUnavailable         The write was not sent in time, and is dropped
+  //   kDeadlineExceeded    The write was sent, and goes on in the background. It takes effect at
+  //                        most once, and before the session's next write or Get of this value
+  //   kUnknown             No answer will come, as after the session's end. The write can still
+  //                        take effect, also after a Get
   absl::StatusOr<Revision> Set(TextArg bytes, WriteOptions options = {}) const;
   void Set(TextArg bytes, WriteOptions options,
            absl::AnyInvocable<void(absl::StatusOr<Revision>) &&> done) const;

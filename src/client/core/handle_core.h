@@ -101,6 +101,10 @@ class HandleCore {
   // True if the handle uses an explicit session. False if it uses the coordinator's implicit
   // session, which is reopened after a loss.
   bool HasOwnSession() const { return session_ != nullptr; }
+  // The session that a call would use now. Null if it would have to open one.
+  SessionPtr SessionIfOpen() const {
+    return session_ != nullptr ? session_ : coordinator_->UsableSession();
+  }
   // Returns a handle of the same name, with a separate implicit session whose TTL is `ttl`.
   // Requires that HasOwnSession() is false.
   std::shared_ptr<HandleCore> WithTtl(absl::Duration ttl) const {

@@ -70,6 +70,7 @@ struct DescribeOperation {
   std::string operator()(const HandOver& one) const { return "the hand-over of " + one.name; }
   std::string operator()(const BreakLock& one) const { return "the break of " + one.name; }
   std::string operator()(const WriteValue& one) const { return "the write of " + one.name; }
+  std::string operator()(const ReadValues& one) const { return "the read of " + one.name; }
   std::string operator()(const Forget& one) const { return "the Forget of '" + one.key + "'"; }
   std::string operator()(const FinishAttempt& one) const {
     return "storing the outcome of '" + one.key + "'";
@@ -161,6 +162,16 @@ absl::Status TimedOutStatus(const Operation& operation, absl::Duration timeout,
                    absl::FormatDuration(timeout), trouble.ok() ? "" : " (", trouble.message(),
                    trouble.ok() ? "" : ")",
                    "; the client keeps trying in the background until the session ends"));
+}
+
+absl::Status UnsentStatus(const Operation& operation, absl::Duration timeout, bool is_behind_write,
+                          const absl::Status& trouble) {
+  return absl::UnavailableError(
+      absl::StrCat(std::visit(DescribeOperation(), operation), " was not sent within ",
+                   absl::FormatDuration(timeout), ", because ",
+                   is_behind_write ? "an earlier write of that value has" : "earlier calls have",
+                   " no answer yet", trouble.ok() ? "" : absl::StrCat(" (", trouble.message(), ")"),
+                   "; try again later"));
 }
 
 absl::Status RefusalStatus(const Reply& reply) {

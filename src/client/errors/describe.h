@@ -33,6 +33,9 @@ absl::Status UncertainStatus(const Operation& operation, const absl::Status& why
 // is why the cluster does not answer, or OK if that is unknown.
 absl::Status TimedOutStatus(const Operation& operation, absl::Duration timeout,
                             const absl::Status& trouble);
+// The status for a read or write of a value that has timed out unsent, and so has had no effect.
+absl::Status UnsentStatus(const Operation& operation, absl::Duration timeout, bool is_behind_write,
+                          const absl::Status& trouble);
 
 // The status for a request that would wait for ever, because the calling thread holds the same lock
 // in shared mode.

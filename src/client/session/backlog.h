@@ -40,7 +40,7 @@ class Backlog {
   bool empty() const { return size_ == 0; }
   const Queue& queue(Rank rank) const { return queues_[static_cast<std::size_t>(rank)]; }
 
-  // The caller of a wait in this backlog has timed out, or requested a stop.
+  // The caller of a droppable call in this backlog has timed out, or requested a stop.
   void OnGaveUp(const CallState& wait, Instant now);
   // True if overload explains why this wait has timed out. `trouble` is Backend::TroubleOf().
   bool WasCrowdedOut(const CallState& wait, const absl::Status& trouble, Instant now) const;

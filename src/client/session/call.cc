@@ -29,6 +29,7 @@ Call::Call(Operation&& asked, absl::Duration wait, Outcome&& outcome, bool has_c
       outcome_(std::move(outcome)) {}
 
 Call::Keeps Call::KeepsFor(const Operation& operation, bool has_caller) {
+  if (std::holds_alternative<ReadValues>(operation)) return Keeps::kNever;
   const auto* finish = std::get_if<FinishAttempt>(&operation);
   const bool is_redundant =
       std::holds_alternative<ReleaseLock>(operation) || std::holds_alternative<Resign>(operation) ||

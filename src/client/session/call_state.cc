@@ -45,9 +45,11 @@ CallState::CallState(Operation&& asked, absl::Duration wait, bool has_caller)
       is_wait(IsWait(command.operation)),
       rank(IsReserved(command.operation) ? Rank::kReserved : Rank::kNew),
       caller(has_caller ? Caller::kWaiting : Caller::kAnswered),
-      blocks_name(!is_wait && !MayBeOvertaken(command.operation)) {}
+      blocks_name(!is_wait && !is_read() && !MayBeOvertaken(command.operation)) {}
 
 absl::Status CallState::ErrorAtTimeout(bool is_silent, const absl::Status& trouble) const {
+  if (!is_wait && is_droppable() && sequence() == 0)
+    return UnsentStatus(operation(), timeout, stage == Stage::kBehindName, trouble);
   if (!is_wait) return TimedOutStatus(operation(), timeout, trouble);
   if (queued == nullptr) return NoAnswerStatus(NameOf(operation()), total_timeout(), trouble);
   if (!is_silent && (is_try() || !absl::IsUnavailable(trouble))) return absl::OkStatus();

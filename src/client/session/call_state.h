@@ -3,7 +3,9 @@
 #define TENURE_CLIENT_SESSION_CALL_STATE_H_
 
 #include <cstdint>
+#include <list>
 #include <memory>
+#include <variant>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -17,7 +19,7 @@ class Call;
 using CallPtr = std::shared_ptr<Call>;
 
 // True for a "wait": an operation that the cluster may queue, such as AcquireLock or Observe.
-// Whatever a wait is granted ends with its session. Any other operation is a "change".
+// Whatever a wait is granted ends with its session. Any other command is a "change".
 bool IsWait(const Operation& operation);
 // True if the reply can carry the outcome of an idempotent operation, and so be long.
 bool ReadsOutcome(const Operation& operation);
@@ -66,6 +68,14 @@ struct CallState {
   const Operation& operation() const { return command.operation; }
   Sequence sequence() const { return command.sequence; }  // 0 until it is sent
   bool is_try() const { return is_wait && timeout == absl::ZeroDuration(); }
+  // A ReadValues is never sent. It waits for the unanswered write of its value, and then gets an
+  // empty reply.
+  bool is_read() const { return std::holds_alternative<ReadValues>(operation()); }
+  // True if the call is dropped when its caller gives up before it is sent. A late write of a value
+  // could replace one that another client has made since.
+  bool is_droppable() const {
+    return is_wait || is_read() || std::holds_alternative<WriteValue>(operation());
+  }
   // How long the caller waits for an answer in all.
   absl::Duration total_timeout() const { return is_try() ? kTryTimeout : timeout; }
 
@@ -95,8 +105,9 @@ struct CallState {
   std::shared_ptr<const Reply> queued;  // the reply that said that the wait is queued
 
   // For NameOrder.
-  bool blocks_name;                // later calls of its name wait for its answer
-  std::uint32_t names_passed = 0;  // how many of its names are checked
+  bool blocks_name;                    // later calls of its name wait for its answer
+  std::uint32_t names_passed = 0;      // how many of its names are checked
+  std::list<CallPtr>::iterator place;  // in the stage kBehindName: where it waits
 
   // For the Backlog.
   bool is_counted = false;       // the SendLimit counts it as in flight

@@ -39,13 +39,19 @@ Revision TokenOf(const absl::StatusOr<Reply>& answer) {
   return attempt == nullptr ? 0 : attempt->token;
 }
 
-// The only transition to Caller::kAnswered.
 void AnswerCaller(Call& call, CallAnswer answer, CallActions& actions) {
   Require(call.caller != Caller::kAnswered, "a caller is answered once");
   Require(actions.answered == nullptr, "an event answers at most one caller");
   call.caller = Caller::kAnswered;
   actions.answer = answer;
   actions.answered = &call;
+}
+
+void EndRead(const CallPtr& read, CallActions& actions) {
+  Require(read->caller == Caller::kWaiting, "a read ends when its caller gives up");
+  read->stage = Stage::kDone;
+  read->caller = Caller::kAnswered;
+  actions.reads.push_back(read);
 }
 
 void StartUndo(const CallPtr& wait, Operation&& undo, CallActions& actions) {
@@ -114,6 +120,8 @@ CallActions CallTable::Start(const CallPtr& call, Now now) {
     call->stage = Stage::kBehindName;
     call->unsent_since = now();
     actions.timer = CallTimer::kOwn;
+  } else if (call->is_read()) {
+    EndRead(call, actions);
   } else if (!is_sending_ && (backlog_.empty() || !backlog_.WouldOvertake(*call)) &&
              backlog_.MaySend(*call)) {
     Send(call, actions);
@@ -139,7 +147,8 @@ CallActions CallTable::OnTimeout(const CallPtr& call, bool is_silent, const absl
                                  Instant now) {
   CallActions actions;
   if (call->caller != Caller::kWaiting) return actions;
-  actions.warn_of_overload = call->is_wait && backlog_.WasCrowdedOut(*call, trouble, now);
+  const bool ends_now = call->is_wait || (call->is_droppable() && call->sequence() == 0);
+  actions.warn_of_overload = ends_now && backlog_.WasCrowdedOut(*call, trouble, now);
   // A cluster that has left a request unanswered for long is unlikely to answer its cancel.
   const bool expects_undo = !is_silent && (call->stage == Stage::kQueued ||
                                            (!call->is_try() && call->timeout < kCancelTimeout));
@@ -162,13 +171,12 @@ CallActions CallTable::OnStop(const CallPtr& call, bool is_silent, Instant now) 
 void CallTable::GiveUp(const CallPtr& call, Caller during_undo, Instant now, CallActions& actions) {
   Require(call->stage != Stage::kNew && call->stage < Stage::kCancelling,
           "a waiting caller's call is under way");
-  if (!call->is_wait) {
-    if (std::holds_alternative<ReleaseLock>(call->operation())) order_.Block(*call);
-  } else if (IsOpen(*call)) {
+  if (call->is_droppable() && !IsOpen(*call)) {
+    DropUnsent(*call, now, actions);
+  } else if (call->is_wait) {
     BeginCancel(call, actions);
-  } else {
-    if (call->stage == Stage::kBacklog) backlog_.OnGaveUp(*call, now);
-    call->stage = Stage::kDone;
+  } else if (std::holds_alternative<ReleaseLock>(call->operation())) {
+    order_.Block(*call);
   }
   // An Observe blocks no other request, so its caller need not wait for the cancel.
   if (call->stage == Stage::kCancelling && during_undo != Caller::kAnswered &&
@@ -318,7 +326,7 @@ CallActions CallTable::OnTurn(const CallPtr& call, Instant now) {
   CallActions actions;
   // The timers of a busy Loop are late, and such a call must not be sent after its deadline.
   if (call->is_droppable() && now.Reached(call->deadline)) {
-    actions.time_out_later = true;
+    actions.timer = CallTimer::kInBacklog;
   } else {
     Send(call, actions);
   }
@@ -360,9 +368,24 @@ void CallTable::Finish(Call& call, CallActions& actions) {
   call.stage = Stage::kDone;
   Discount(call);
   window_.sequences.Finish(call.sequence());
-  if (call.blocks_name)
-    order_.Finish(call, [&](const CallPtr& next) { AddToBacklog(next, actions); });
+  if (call.blocks_name) FreeName(call, actions);
   window_.open.Extract(call.sequence());
+}
+
+void CallTable::DropUnsent(Call& call, Instant now, CallActions& actions) {
+  if (call.stage == Stage::kBehindName) {
+    order_.Remove(call);
+  } else {
+    backlog_.OnGaveUp(call, now);
+    if (call.blocks_name) FreeName(call, actions);
+  }
+  call.stage = Stage::kDone;
+}
+
+void CallTable::FreeName(const Call& change, CallActions& actions) {
+  order_.Finish(change, [&](const CallPtr& next) {
+    next->is_read() ? EndRead(next, actions) : AddToBacklog(next, actions);
+  });
 }
 
 // Counts that the backend has given up `wait` or its cancel. After both, no answer will come, so

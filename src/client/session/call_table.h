@@ -48,8 +48,9 @@ struct CallActions {
   bool time_out_later = false;    // report its timeout on the Loop
   bool run_outcome = false;       // the call is done
   Answer answer = Answer::kNone;
-  Call* answered = nullptr;  // whose caller gets `answer`: the call, or `undone`
-  CallPtr undone;            // the wait that this finished cancel or release has undone
+  Call* answered = nullptr;    // whose caller gets `answer`: the call, or `undone`
+  CallPtr undone;              // the wait that this finished cancel or release has undone
+  std::vector<CallPtr> reads;  // their callers get an empty reply: see CallState::is_read()
 };
 
 // Holds a session's calls from their start to their final answer, and decides what happens to each.
@@ -57,7 +58,7 @@ struct CallActions {
 // no timer, and runs no callback. Not thread-safe.
 //
 // If a wait's caller gives up, the table cancels the wait in the cluster. A change continues in the
-// background, until the cluster answers or the session ends.
+// background, until the cluster answers or the session ends. An unsent write of a value is dropped.
 class CallTable {
  public:
   // Returns the event's time. Most starts and replies need none, and so read no clock.
@@ -121,6 +122,7 @@ class CallTable {
   Sequences& sequences() { return window_.sequences; }
   // The unsent calls, except for those in the backlog whose rank is not kNew.
   std::size_t unsent_count() const { return order_.size() + backlog_.queue(Rank::kNew).size(); }
+  bool IsBlocked(const Operation& operation) const { return order_.IsBlocked(operation); }
   std::vector<CallPtr> AllCalls() const;  // open ones first
 
  private:
@@ -135,6 +137,8 @@ class CallTable {
   void Finish(Call& call, CallActions& actions);
   // The caller stops waiting. If the call needs a cancel, the caller's state is then `during_undo`.
   void GiveUp(const CallPtr& call, Caller during_undo, Instant now, CallActions& actions);
+  void DropUnsent(Call& call, Instant now, CallActions& actions);
+  void FreeName(const Call& change, CallActions& actions);
   void CountDoubt(Call& wait);
   void Discount(Call& call);
 

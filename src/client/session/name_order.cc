@@ -33,7 +33,7 @@ std::optional<std::size_t> NameAt(const Operation& operation, std::size_t index)
           return HashName(one.kind, one.name, one.scope);
         } else if constexpr (std::is_same_v<T, Observe>) {
           return HashName(one.kind, one.name);
-        } else if constexpr (std::is_same_v<T, WriteValue>) {
+        } else if constexpr (std::is_same_v<T, WriteValue> || std::is_same_v<T, ReadValues>) {
           return HashName(ObjectKind::kValue, one.name);
         } else if constexpr (requires { one.key; }) {
           return HashName(ObjectKind::kOperation, one.key, one.scope);
@@ -54,7 +54,8 @@ bool NameOrder::Advance(const CallPtr& call) {
   while (const auto name = NameAt(call->operation(), call->names_passed++)) {
     const auto queue = queues_.find(*name);
     if (queue == queues_.end() || queue->second.blockers == 0) continue;
-    queue->second.waiting.push_back(call);
+    std::list<CallPtr>& list = queue->second.ListOf(*call);
+    call->place = list.insert(list.end(), call);
     ++size_;
     return false;
   }
@@ -71,16 +72,29 @@ void NameOrder::Finish(const Call& change, Visit admit) {
   const auto found = queues_.find(*NameAt(change.operation(), 0));
   Require(found != queues_.end(), "a change blocks its name until it ends");
   Queue& queue = found->second;
-  for (--queue.blockers; queue.blockers == 0 && !queue.waiting.empty(); queue.waiting.pop_front()) {
-    const CallPtr& next = queue.waiting.front();
-    --size_;
-    if (next->stage != Stage::kDone && Advance(next)) admit(next);
+  --queue.blockers;
+  for (std::list<CallPtr>* const list : {&queue.reads, &queue.waiting}) {
+    for (; queue.blockers == 0 && !list->empty(); list->pop_front()) {
+      --size_;
+      if (Advance(list->front())) admit(list->front());
+    }
   }
   if (queue.blockers == 0) queues_.erase(found);
 }
 
+void NameOrder::Remove(const Call& call) {
+  Require(call.stage == Stage::kBehindName, "only a call that waits for a name is removed");
+  queues_.at(*NameAt(call.operation(), call.names_passed - 1)).ListOf(call).erase(call.place);
+  --size_;
+}
+
+bool NameOrder::IsBlocked(const Operation& operation) const {
+  return !queues_.empty() && queues_.contains(*NameAt(operation, 0));
+}
+
 void NameOrder::ForEach(Visit visit) const {
   for (const auto& [name, queue] : queues_) {
+    for (const CallPtr& call : queue.reads) visit(call);
     for (const CallPtr& call : queue.waiting) visit(call);
   }
 }

@@ -23,9 +23,13 @@ class NameOrder {
   }
   // Makes later calls wait for a change that has been given to Admit(), and has not ended.
   void Block(Call& change);
-  // Ends a call that blocks its name. `admit` gets the calls that may now be sent, oldest first.
-  // Drops the calls that are done meanwhile.
+  // Ends a call that blocks its name. `admit` gets the reads that have waited for it, and then the
+  // calls that may now be sent, oldest first.
   void Finish(const Call& change, Visit admit);
+  // Drops a call that waits here.
+  void Remove(const Call& call);
+  // True if a change blocks the first name of `operation`.
+  bool IsBlocked(const Operation& operation) const;
 
   // The calls that wait here.
   std::size_t size() const { return size_; }
@@ -35,6 +39,9 @@ class NameOrder {
   struct Queue {
     std::size_t blockers = 0;  // the admitted changes of this name that are unanswered
     std::list<CallPtr> waiting;
+    std::list<CallPtr> reads;  // they pass the waiting calls
+
+    std::list<CallPtr>& ListOf(const Call& call) { return call.is_read() ? reads : waiting; }
   };
 
   // Checks the call's remaining names, and queues it at the first that is blocked. True if none is.

@@ -44,6 +44,27 @@ void StartWrite(const HandleCore& core, WriteValue write, WriteOptions options, 
   core.Start(client_internal::NewCall(std::move(write), options.timeout, std::move(notify)));
 }
 
+using ListDone = absl::AnyInvocable<void(absl::StatusOr<ValueList>) &&>;
+
+// A read could overtake the session's unanswered write of its value. It would then show the old
+// value, although the write is about to take effect.
+void ReadAfterWrite(client_internal::SessionCore& session, Operation read, absl::Duration timeout,
+                    ListDone done) {
+  auto notify = [weak_backend = std::weak_ptr(session.shared_backend()),
+                 group = session.group()->weak_from_this(),
+                 done = std::move(done)](const client_internal::SessionPtr& /*session*/,
+                                         const client_internal::Call& call,
+                                         const absl::StatusOr<Reply>& answer) mutable {
+    // After the session's end, no answer to the write will come.
+    if (!answer.ok() && !call.SessionIsOver()) return std::move(done)(answer.status());
+    const std::shared_ptr<Backend> backend = weak_backend.lock();
+    if (backend == nullptr) return std::move(done)(client_internal::ShutDownStatus());
+    client_internal::Read(*backend, std::move(group), call.operation(),
+                          call.TimeUntilDeadline(backend->loop().Now()), std::move(done));
+  };
+  session.Start(client_internal::NewCall(std::move(read), timeout, std::move(notify)));
+}
+
 }  // namespace
 
 SharedValue::SharedValue(std::shared_ptr<HandleCore> core) : core_(std::move(core)) {}
@@ -57,13 +78,16 @@ absl::StatusOr<StoredValue> SharedValue::Get(DurationArg timeout) const {
 void SharedValue::Get(DurationArg timeout,
                       absl::AnyInvocable<void(absl::StatusOr<StoredValue>) &&> done) const {
   if (HandleCore::Of(core_)->RefusesValues(done)) return;
-  client_internal::Read<ValueList>(
-      core_, ReadValues{name()}, timeout,
-      [name = name(), done = std::move(done)](absl::StatusOr<ValueList> found) mutable {
-        if (!found.ok()) return std::move(done)(found.status());
-        if (found->values.empty()) return std::move(done)(StoredValue{.name = std::move(name)});
-        std::move(done)(std::move(found->values.front()));
-      });
+  ListDone on_list = [name = name(),
+                      done = std::move(done)](absl::StatusOr<ValueList> found) mutable {
+    if (!found.ok()) return std::move(done)(found.status());
+    if (found->values.empty()) return std::move(done)(StoredValue{.name = std::move(name)});
+    std::move(done)(std::move(found->values.front()));
+  };
+  Operation read = ReadValues{name()};
+  if (const auto session = core_->SessionIfOpen(); session != nullptr && session->IsBlocked(read))
+    return ReadAfterWrite(*session, std::move(read), timeout, std::move(on_list));
+  client_internal::Read(core_, std::move(read), timeout, std::move(on_list));
 }
 
 absl::StatusOr<Revision> SharedValue::Set(TextArg bytes, WriteOptions options) const {
