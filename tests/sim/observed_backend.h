@@ -32,6 +32,7 @@ class ObservedBackend final : public Backend {
   }
   void Unlisten(SessionId session) override { below_->Unlisten(session); }
   absl::Status Trouble() override { return below_->Trouble(); }
+  Instant LeaderHeardAt() override { return below_->LeaderHeardAt(); }
   Loop& loop() override { return below_->loop(); }
   BackendFeatures features() const override { return below_->features(); }
   void Shutdown() override { below_->Shutdown(); }

@@ -96,6 +96,7 @@ class RemoteBackend final : public BackendWithShortcut {
   }
 
   absl::Status Trouble() override { return engine_->last_error(); }
+  Instant LeaderHeardAt() override { return engine_->LeaderHeardAt(); }
   Loop& loop() override { return *loop_; }
   BackendFeatures features() const override { return {.shared_values = true}; }
 

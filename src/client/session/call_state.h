@@ -32,6 +32,9 @@ inline constexpr absl::Duration kTryTimeout = absl::Seconds(5);
 // After a wait timed out or was cancelled, its callback is delayed at most this long for the
 // cluster to confirm the CancelWait. Longer than a leader fail-over takes.
 inline constexpr absl::Duration kCancelTimeout = absl::Seconds(2);
+// That delay ends earlier once the leader has sent nothing for this long, plus twice the session's
+// round-trip time.
+inline constexpr absl::Duration kCancelSilenceMax = absl::Milliseconds(100);
 
 // Where a call's command is. A call only moves down this list, and may skip stages.
 enum class Stage : std::uint8_t {

@@ -1,5 +1,6 @@
 // SessionCore: the timers of its calls.
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "absl/cleanup/cleanup.h"
@@ -16,6 +17,18 @@ constexpr absl::Duration kExpiryBatchMax = absl::Milliseconds(1);
 
 }  // namespace
 
+void SessionCore::SetEventTimer(const CallPtr& call, Instant when, auto event) {
+  call->timer = loop().At(when, [session = weak_from_this(), weak = std::weak_ptr(call), event] {
+    const SessionPtr self = session.lock();
+    if (self == nullptr) return;
+    self->callbacks_->RunLater([session, weak, event] {
+      const SessionPtr alive = session.lock();
+      const CallPtr timed = weak.lock();
+      if (alive != nullptr && timed != nullptr) std::invoke(event, *alive, timed);
+    });
+  });
+}
+
 void SessionCore::SetTimer(const CallPtr& call, CallActions::Timer timer) {
   switch (timer) {
     case CallActions::Timer::kUnchanged:
@@ -27,16 +40,28 @@ void SessionCore::SetTimer(const CallPtr& call, CallActions::Timer timer) {
     case CallActions::Timer::kOwn:
       return SetOwnTimer(call);
     case CallActions::Timer::kUndo:
-      return SetEventTimer(call, loop().Now() + PlusRoundTrips(kCancelTimeout),
-                           &SessionCore::OnUndoOverdue);
+      return WatchUndo(call, {.at = loop().Now() + PlusRoundTrips(kCancelSilenceMax) / 2,
+                              .end = loop().Now() + PlusRoundTrips(kCancelTimeout),
+                              .is_first = true});
   }
 }
 
-void SessionCore::SetEventTimer(const CallPtr& call, Instant when, CallEvent event) {
-  call->timer = loop().At(when, [session = weak_from_this(), weak = std::weak_ptr(call), event] {
-    if (const SessionPtr self = session.lock())
-      self->callbacks_->RunLater([weak, event] { IfAlive(weak, event); });
-  });
+void SessionCore::WatchUndo(const CallPtr& wait, UndoCheck check) {
+  SetEventTimer(wait, Instant::Earlier(check.at, check.end),
+                [check](SessionCore& self, const CallPtr& call) { self.CheckUndo(call, check); });
+}
+
+// The silence is counted in two halves. If this process stalls in the first, the cancel may still
+// be unsent, and the second half gives the leader time to answer.
+void SessionCore::CheckUndo(const CallPtr& wait, UndoCheck check) {
+  const Instant now = loop().Now();
+  const absl::Duration silence_max = PlusRoundTrips(kCancelSilenceMax);
+  check.at = check.is_first ? now + silence_max / 2 : backend_->LeaderHeardAt() + silence_max;
+  check.is_first = false;
+  ScopedLock lock(mutex_);
+  if (wait->caller == Caller::kAnswered) return;
+  if (!now.Reached(check.at) && !now.Reached(check.end)) return WatchUndo(wait, check);
+  Run(shared_from_this(), wait, calls_.OnUndoOverdue(*wait), nullptr, lock);
 }
 
 void SessionCore::SetOwnTimer(const CallPtr& call) {
