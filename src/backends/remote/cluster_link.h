@@ -29,8 +29,8 @@ class ClusterLink final : private MemberConnection::Owner {
   class User {
    public:
     virtual Route::Demand::Needs needs() const = 0;
-    // True while a request is pending that renews or frees something.
-    virtual bool HasReservedRequest() const = 0;
+    // True while a request is pending that renews or frees something (CallOptions::eager_for).
+    virtual bool HasEagerRequest() const = 0;
     virtual bool AwaitsAnswer() const = 0;
     // True while a request is in flight that must not be sent again on another connection.
     virtual bool HasUnrepeatableRequest() = 0;

@@ -54,6 +54,8 @@ class RemoteBackend final : public BackendWithShortcut {
     request.timeout = options.timeout;
     if (options.timeout != absl::InfiniteDuration())
       request.deadline = loop_->Now() + options.timeout;
+    if (options.eager_for != absl::InfiniteDuration())
+      request.eager_until = loop_->Now() + options.eager_for;
     if (!options.wanted.expired()) request.owner = std::move(options.wanted);
     request.done = std::move(done);
     request.message.kind = request.traits.kind;

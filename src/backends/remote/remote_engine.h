@@ -74,7 +74,7 @@ class RemoteEngine final : private ClusterLink::User,
 
   // ---- ClusterLink::User
   Route::Demand::Needs needs() const override;
-  bool HasReservedRequest() const override { return requests_.has_reserved(); }
+  bool HasEagerRequest() const override { return requests_.has_eager(); }
   bool AwaitsAnswer() const override {
     return requests_.awaits_reply() || subscriptions_.awaits_reply() || overtaken_.has_replies();
   }

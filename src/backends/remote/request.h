@@ -82,12 +82,14 @@ struct RequestState {
   Sequence sequence = 0;
   absl::Duration timeout;
   Instant deadline = Instant::InfiniteFuture();
+  Instant eager_until = Instant::InfiniteFuture();  // see CallOptions::eager_for
   std::optional<std::weak_ptr<const void>> owner;
   Backend::Done done;
 
   // ---- Only the RequestTable changes these.
   Stage stage = Stage::kNew;
   bool may_have_run = false;  // an earlier send has got no answer
+  bool is_patient = false;    // it is reserved, and `eager_until` has passed
   Lane lane = Lane::kOrdinary;
   int pause_ticks = 0;  // in kPaused and kPushedBack: the ticks that pass before one resends it
   std::size_t reply_bytes = 0;  // in flight in Lane::kRead: its share of the ReadWindow

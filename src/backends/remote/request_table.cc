@@ -42,6 +42,10 @@ RequestAction RequestTable::OnConnected(Request& request, Reach reach) {
 
 RequestAction RequestTable::OnTick(Request& request, Reach reach, Instant now) {
   Require(IsStarted(request), "only a started request gets a tick");
+  if (request.traits.reserved && now.Reached(request.eager_until) &&
+      !std::exchange(request.is_patient, true)) {
+    ++patient_;
+  }
   if (now.Reached(request.deadline)) {
     if (request.stage == Stage::kQueued && request.lane == Lane::kRead) queue_.OnGaveUp(request);
     return RequestAction::kTimeOut;
@@ -165,6 +169,7 @@ void RequestTable::Move(Request& request, Stage from, Stage to) {
   } else if (to == Stage::kDone) {
     counts_.Add(request.traits, -1);
     if (request.refusals.any_concerned_others) --refused_;
+    if (request.is_patient) --patient_;
     if (command_ids_.has_value()) command_ids_->erase({request.session, request.sequence});
   } else if (to == Stage::kQueued) {
     queue_.Add(request);

@@ -124,6 +124,7 @@ class RequestTable {
   std::size_t in_flight() const { return queue_.in_flight(); }
   bool needs_leader() const { return counts_.for_leader > 0; }
   bool has_reserved() const { return counts_.reserved > 0; }
+  bool has_eager() const { return counts_.reserved > patient_; }
   bool has_settling() const { return counts_.settling > 0; }
 
  private:
@@ -165,6 +166,7 @@ class RequestTable {
   CloseOrder closes_;
   absl::btree_set<ResendRank> pushed_back_;
   Counts counts_;
+  int patient_ = 0;          // the requests with RequestState::is_patient
   std::size_t refused_ = 0;  // the requests with Refusals::any_concerned_others
 };
 

@@ -16,8 +16,9 @@ bool NeedsNewerVersion(const absl::StatusOr<Reply>& answer) {
 
 }  // namespace
 
-void SessionCloser::Begin(SessionId id) {
+void SessionCloser::Begin(SessionId id, absl::Duration eager_for) {
   id_ = id;
+  eager_for_ = eager_for;
   Enter(State::kClosing);
 }
 
@@ -124,7 +125,7 @@ void SessionCloser::Call(Backend& backend, absl::Duration timeout, StatusDone do
   const bool lapsed = reports_lapse_.load(std::memory_order_relaxed);
   command.operation = probes ? Operation(CancelWait{}) : Operation(CloseSession{lapsed});
   command.machine_version = VersionFor(command.operation);
-  backend.Call(std::move(command), {.timeout = timeout, .retry = true},
+  backend.Call(std::move(command), {.timeout = timeout, .retry = true, .eager_for = eager_for_},
                [self = shared_from_this(), probes, lapsed, timeout,
                 done = std::move(done)](const absl::StatusOr<Reply>& answer) mutable {
                  if (lapsed && NeedsNewerVersion(answer)) {

@@ -27,8 +27,9 @@ class SessionCloser : public std::enable_shared_from_this<SessionCloser> {
   // When the SessionCore ends, it calls exactly one of Begin(), LeaveToExpire() and Skip(), before
   // it runs any callback.
   //
-  // Records that a CloseSession must be sent to the cluster. Send() sends it.
-  void Begin(SessionId id);
+  // Records that a CloseSession must be sent to the cluster. Send() sends it, with
+  // `eager_for` as in CallOptions.
+  void Begin(SessionId id, absl::Duration eager_for = absl::InfiniteDuration());
   // Records that no close may be sent. The session must expire in the cluster, because a close
   // would free its locks without their lock_delay.
   void LeaveToExpire(SessionId id);
@@ -76,7 +77,9 @@ class SessionCloser : public std::enable_shared_from_this<SessionCloser> {
   const std::weak_ptr<SessionJournal> journal_;
   std::atomic<State> state_{State::kOpen};
   std::atomic<bool> reports_lapse_{false};
-  SessionId id_ = 0;  // constant once state_ has left kOpen, so it needs no mutex
+  // These two are constant once state_ has left kOpen, so they need no mutex.
+  SessionId id_ = 0;
+  absl::Duration eager_for_ = absl::InfiniteDuration();
 };
 
 }  // namespace tenure::client_internal
