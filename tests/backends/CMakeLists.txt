@@ -1,5 +1,6 @@
 tenure_test(backends_test SOURCES chains_test.cc cluster_link_test.cc farewell_test.cc known_cluster_test.cc
-  overtaking_test.cc remote_test.cc parked_test.cc remote_backend_test.cc resending_test.cc route_test.cc shortcut_test.cc
+  overtaking_test.cc remote_test.cc parked_test.cc refusal_rules_test.cc remote_backend_test.cc
+  request_table_test.cc resending_test.cc route_test.cc shortcut_test.cc
   DEPS tenure_local tenure_member tenure_testing tenure_transport CLOCK SHARDS 2
   HEAVY *IdempotentServerTest.CallSucceedsEvenIfStoringTheResponseTakesOverFiveSeconds*)
 if(TENURE_BUILD_GRPC)

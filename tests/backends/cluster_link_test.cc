@@ -11,6 +11,8 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "tenure/coordinator.h"
+#include "tenure/session.h"
 #include "tests/backends/remote_backend_fixture.h"
 #include "tests/support/status.h"
 
@@ -291,22 +293,15 @@ TEST_F(ClusterLinkTest, LateAnswerDoesNotUndoTheSearchForAFasterWay) {
 }
 
 TEST_F(ClusterLinkTest, OnlyAHolderKeepsDialingFastWhileAllMembersAreDown) {
-  const auto refuse_dials_for = [&](absl::Duration time) {
-    const absl::Duration end = world_.now() + time;
-    int dials = 0;
-    for (; world_.RunUntil([&] { return !links_.empty(); }, end - world_.now()); ++dials)
-      Close(links_.back(), absl::UnavailableError("refused"));
-    return dials;
-  };
   Acquire(&outcome_);
   Outcome renewal;
   Call(RenewSession{.attempt = 1}, &renewal, {.timeout = absl::Seconds(6), .retry = false});
-  refuse_dials_for(absl::Seconds(3));
-  EXPECT_GE(refuse_dials_for(absl::Seconds(3)), 12);
-  EXPECT_LE(refuse_dials_for(absl::Seconds(20)), 20);
+  RefuseDialsFor(absl::Seconds(3));
+  EXPECT_GE(RefuseDialsFor(absl::Seconds(3)), 12);
+  EXPECT_LE(RefuseDialsFor(absl::Seconds(20)), 20);
   Outcome release;
   Call(ReleaseLock{.name = "x"}, &release, {.timeout = absl::Seconds(2)});
-  EXPECT_GE(refuse_dials_for(absl::Seconds(3)), 8);
+  EXPECT_GE(RefuseDialsFor(absl::Seconds(3)), 8);
 }
 
 TEST_F(ClusterLinkTest, EventThatCannotBeReadCausesNoBusyLoop) {
@@ -427,6 +422,30 @@ TEST_F(ClusterLinkTest, RefusedClientCertificateFailsAcquireButReleaseKeepsRetry
   Answer(link, link->sent.at(0), 1);
   ASSERT_TRUE(release.has_value());
   EXPECT_OK(*release);
+}
+
+TEST_F(RemoteBackendTest, CloseOfALapsedSessionDialsSeldomAfterOneMoreTtlAndIsStillSent) {
+  const absl::Duration ttl = absl::Seconds(10);
+  Coordinator coordinator(backend_);
+  absl::StatusOr<Session> session;
+  coordinator.OpenSession({.ttl = ttl}, [&](auto opened) { session = std::move(opened); });
+  FakeLink* link = AwaitConnected("a:1");
+  const Reply opened = {.result =
+                            SessionOpened{.session = 1, .ttl_ns = absl::ToInt64Nanoseconds(ttl)}};
+  Send(link, {.replies = {{.id = link->sent.at(0).id, .reply = machine::EncodeReply(opened)}}});
+  ASSERT_TRUE(session.ok());
+  RefuseDialsFor(ttl);
+  EXPECT_GE(RefuseDialsFor(ttl - absl::Seconds(1)), 35);
+  RefuseDialsFor(absl::Seconds(1));
+  EXPECT_LE(RefuseDialsFor(absl::Seconds(30)), 31);
+
+  ASSERT_TRUE(world_.RunUntil([&] { return !links_.empty(); }, absl::Seconds(1)));
+  link = AwaitConnected(std::string(links_.front()->address));
+  ASSERT_EQ(link->sent.size(), 1u);
+  EXPECT_TRUE(std::holds_alternative<CloseSession>(
+      machine::DecodeCommand(link->sent[0].command)->operation));
+  coordinator.backend()->Shutdown();
+  Settle();
 }
 
 }  // namespace

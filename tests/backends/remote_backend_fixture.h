@@ -129,6 +129,15 @@ class RemoteBackendTest : public ::testing::Test {
     OnLoop([sink = link->sink, why] { sink->OnClosed(why); });
   }
 
+  // Refuses each dial for `time`, and returns their number.
+  int RefuseDialsFor(absl::Duration time) {
+    const absl::Duration end = world_.now() + time;
+    int dials = 0;
+    for (; world_.RunUntil([&] { return !links_.empty(); }, end - world_.now()); ++dials)
+      Close(links_.back(), absl::UnavailableError("refused"));
+    return dials;
+  }
+
   void OnLoop(absl::AnyInvocable<void() &&> work) {
     node_.loop().Post(std::move(work));
     Settle();

@@ -7,13 +7,15 @@ tenure_test(client_test
     keys/attempt_end_test.cc keys/http_test.cc keys/idempotency_test.cc keys/ownership_lost_test.cc locks/habits_test.cc
     locks/hold_limit_test.cc locks/kept_locks_test.cc locks/lock_test.cc locks/nested_wait_test.cc
     session/call_table_test.cc session/call_test.cc
-    session/commands_test.cc session/every_message_test.cc session/goodput_test.cc session/grace_test.cc
+    session/commands_test.cc session/every_message_test.cc session/floods_test.cc session/goodput_test.cc
+    session/grace_test.cc
     session/last_moment_test.cc session/lease_test.cc session/no_overload_test.cc session/overload_test.cc
-    session/session_journal_test.cc session/session_test.cc session/slow_cluster_test.cc session/with_members_test.cc
+    session/session_journal_test.cc session/session_test.cc session/slow_cluster_test.cc session/timeouts_test.cc
+    session/with_members_test.cc
   DEPS tenure_groups tenure_local tenure_member tenure_testing MAIN SHARDS 4 USES_TREE
   # These cases make thousands of calls, or simulate hours.
   HEAVY ClientTest.CallsBeyondTheSessionsLimitOfUnsent* ClientTest.ThousandsOfUnansweredTryLocks* Seeds/JobFaultsTest.*
-    *Goodput*
+    *Goodput* *FloodOf*
   SLOW MoreSeeds/JobFaultsTest.*)
 target_include_directories(client_test PRIVATE ${PROJECT_SOURCE_DIR}/tests)
 tenure_manual_blocks(client_test await_locks_and_permits elector_scheduler elector_run_while_leading hold_limit_send_reminders

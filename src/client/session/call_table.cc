@@ -326,7 +326,7 @@ CallActions CallTable::OnTurn(const CallPtr& call, Instant now) {
   CallActions actions;
   // The timers of a busy Loop are late, and such a call must not be sent after its deadline.
   if (call->is_droppable() && now.Reached(call->deadline)) {
-    actions.timer = CallTimer::kInBacklog;
+    actions.time_out_later = true;
   } else {
     Send(call, actions);
   }

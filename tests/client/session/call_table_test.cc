@@ -281,6 +281,24 @@ TEST(CallTableDeathTest, EachEventInEachStageOfAChange) {
                     });
 }
 
+TEST(CallTableTest, WriteInTheBacklogIsDroppedAtItsTimeoutAndFreesItsName) {
+  const auto now = [] { return Instant(); };
+  const auto new_call = [](Operation operation) {
+    return NewChange(std::move(operation), absl::Seconds(1), [](const absl::Status&) {});
+  };
+  CallTable table(2);
+  const CallPtr write = new_call(WriteValue{.name = "v"});
+  const CallPtr next = new_call(WriteValue{.name = "v"});
+  const CallPtr read = new_call(ReadValues{"v"});
+  for (const CallPtr& call : {new_call(Forget{}), write, next, read}) table.Start(call, now);
+  ASSERT_EQ(write->stage, Stage::kBacklog);
+  const CallActions actions = table.OnTimeout(write, /*is_silent=*/false, absl::OkStatus(), now());
+  EXPECT_EQ(write->stage, Stage::kDone);
+  EXPECT_TRUE(absl::IsUnavailable(write->give_up_error));
+  EXPECT_EQ(next->stage, Stage::kBacklog);
+  EXPECT_EQ(actions.reads, std::vector{read});
+}
+
 TEST(CallTableTest, CallerThatTimedOutGetsItsErrorWithTheCancelsAnswer) {
   CallScene scene(/*is_wait=*/true, Stage::kCancelling);
   EXPECT_EQ(scene.AnswerUndo(Reply()), "done answered give-up");

@@ -1,11 +1,13 @@
 // A member's transport and Loop on a slow core. Each command that the member puts into its log
 // takes virtual time, and a refusal a quarter of that. Meanwhile the member takes no turn and sends
-// nothing, so requests pile up in its own queue.
+// nothing, so requests pile up in its own queue. Replies can also pile up on their way to the
+// clients.
 #ifndef TENURE_TESTS_CLIENT_SESSION_COSTLY_TRANSPORT_H_
 #define TENURE_TESTS_CLIENT_SESSION_COSTLY_TRANSPORT_H_
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <deque>
 #include <memory>
 #include <string>
@@ -21,8 +23,10 @@ namespace tenure::client_internal {
 class CostlyTransport final : public Transport, private Loop, private TransportSink {
  public:
   // Adds each request to `requests`.
-  CostlyTransport(std::unique_ptr<Transport> inner, absl::Duration cost, std::size_t& requests)
-      : inner_(std::move(inner)), cost_(cost), requests_(requests) {}
+  // A reply takes `byte_time` for each of its bytes, on one link to all clients.
+  CostlyTransport(std::unique_ptr<Transport> inner, absl::Duration cost, absl::Duration byte_time,
+                  std::size_t& requests)
+      : inner_(std::move(inner)), cost_(cost), byte_time_(byte_time), requests_(requests) {}
 
   Loop& loop() override { return *this; }
   absl::Status Start(const Identity& self, TransportSink* sink) override {
@@ -49,7 +53,10 @@ class CostlyTransport final : public Transport, private Loop, private TransportS
         std::ranges::count(message.replies, Refusal::kOverloaded, &ClientReply::refusal);
     Spend(cost_ / 4 * refused);
     WhenFree([this, connection, message = std::move(message)]() mutable {
-      inner_->SendToClient(connection, std::move(message));
+      if (byte_time_ == absl::ZeroDuration())
+        return inner_->SendToClient(connection, std::move(message));
+      on_link_.emplace_back(connection, std::move(message));
+      if (on_link_.size() == 1) Transmit();
     });
   }
   void CloseClient(ConnectionId connection, absl::Status why) override {
@@ -58,6 +65,7 @@ class CostlyTransport final : public Transport, private Loop, private TransportS
   void Stop() override {
     inner_->Stop();
     timer_.Cancel();
+    link_timer_.Cancel();
   }
 
  private:
@@ -105,6 +113,16 @@ class CostlyTransport final : public Transport, private Loop, private TransportS
     waiting_.push_back(std::move(work));
     if (waiting_.size() == 1) timer_ = At(free_at_, [this] { Resume(); });
   }
+  void Transmit() {
+    std::int64_t bytes = 0;
+    for (const ClientReply& reply : on_link_.front().second.replies)
+      bytes += std::ssize(reply.reply) + std::ssize(reply.message);
+    link_timer_ = At(Now() + byte_time_ * bytes, [this] {
+      inner_->SendToClient(on_link_.front().first, std::move(on_link_.front().second));
+      on_link_.pop_front();
+      if (!on_link_.empty()) Transmit();
+    });
+  }
   void Resume() {
     for (; !waiting_.empty() && Now().Reached(free_at_); waiting_.pop_front())
       std::move(waiting_.front())();
@@ -113,12 +131,15 @@ class CostlyTransport final : public Transport, private Loop, private TransportS
 
   const std::unique_ptr<Transport> inner_;
   const absl::Duration cost_;
+  const absl::Duration byte_time_;
   std::size_t& requests_;
   TransportSink* sink_ = nullptr;
   Index paid_through_ = 0;
   Instant free_at_;
   std::deque<Work> waiting_;
   TimerHandle timer_;
+  std::deque<std::pair<ConnectionId, ServerMessage>> on_link_;
+  TimerHandle link_timer_;
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>();
 };
 

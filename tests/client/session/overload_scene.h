@@ -27,6 +27,7 @@
 #include "tenure/idempotency.h"
 #include "tenure/member.h"
 #include "tenure/semaphore.h"
+#include "tenure/shared_value.h"
 
 namespace tenure::client_internal {
 
@@ -34,7 +35,16 @@ namespace tenure::client_internal {
 inline constexpr absl::Duration kCommandCost = absl::Milliseconds(1);
 inline constexpr double kCapacity = 500;
 
-enum class Work : std::uint8_t { kMutex, kSemaphore, kExecute };
+enum class Work : std::uint8_t {
+  kMutex,
+  kSemaphore,
+  kExecute,
+  kGet,
+  kListValues,
+  kInspect,
+  kListLocks,
+  kSet
+};
 
 struct Calls {
   Work work = Work::kMutex;
@@ -44,6 +54,7 @@ struct Calls {
   absl::Duration wait = absl::Seconds(1);
   std::string prefix = {};
   // For kMutex. Above 0: each call wants one of so many locks, and holds it for 2 ms.
+  // For kSet: the number of values.
   std::uint64_t names = 0;
   bool by_stop_token = false;  // for kMutex: a stop request ends the wait, and no time limit
 };
@@ -75,6 +86,7 @@ class OverloadScene {
                                            : MemberOptions().commands_pending_max;
     CoordinatorOptions client = {};
     std::uint64_t seed = 1;
+    absl::Duration reply_byte_time = {};
     bool with_shortcuts = false;  // each coordinator also gets answers from one of the members
   };
 
@@ -90,7 +102,8 @@ class OverloadScene {
            .commands_pending_max = options.commands_pending_max,
            .seed = 3 * options.seed + i,
            .incarnation = i + 1},
-          std::make_unique<CostlyTransport>(host.NewTransport(), options.command_cost, requests_),
+          std::make_unique<CostlyTransport>(host.NewTransport(), options.command_cost,
+                                            options.reply_byte_time, requests_),
           host.NewStorage(), {.wall_clock = [] { return absl::FromUnixSeconds(1'900'000'000); }}));
       member::SetShortcut(*members_.back(), shortcuts.emplace_back(std::make_shared<Shortcut>()));
     }
@@ -165,6 +178,7 @@ class OverloadScene {
       status.ok() ? ++tally_.served : ++tally_.failed[CauseOf(status)];
       tally_.slowest = std::max(tally_.slowest, world.now() - start);
     };
+    const auto end_with_result = [end](const auto& result) { end(result.status()); };
     const auto hold = [this, end, contended = calls.contended || calls.names > 0](Guard guard) {
       end(guard.status());
       if (contended && guard.ok()) world.After(kHold, [held = std::move(guard)] {});
@@ -184,6 +198,17 @@ class OverloadScene {
             },
             {.wait = calls.wait, .lock = calls.contended ? "busy" : ""},
             [end](const absl::StatusOr<std::string>& result) { end(result.status()); });
+      case Work::kGet:
+        return client.shared_value("large/0").Get(calls.wait, end_with_result);
+      case Work::kListValues:
+        return client.ListValues({.prefix = "large/"}, calls.wait, end_with_result);
+      case Work::kInspect:
+        return client.mutex("large/0").Inspect(calls.wait, end_with_result);
+      case Work::kListLocks:
+        return client.ListLocks("", 1000, calls.wait, end_with_result);
+      case Work::kSet:
+        own = absl::StrCat("value/", world.RandomBelow(calls.names));
+        return client.shared_value(own).Set("x", {.timeout = calls.wait}, end_with_result);
     }
   }
 
