@@ -209,7 +209,8 @@ TEST(ManualFragment, ExecuteChargesEachCustomerOnce) {
   };
   for (const std::string customer : {"alice", "bob", "alice"}) {
 #include "blocks/idempotency_execute.inc"
-    EXPECT_EQ(receipt.value_or(""), "for order-1");
+    const std::string scope = coordinator.idempotency("payments").ForCaller(customer).scope();
+    EXPECT_EQ(receipt.value_or(""), "for " + UniqueKey(scope, "order-1"));
   }
   EXPECT_EQ(charges, 2);
 }
