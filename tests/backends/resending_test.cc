@@ -78,7 +78,7 @@ TEST_F(RemoteBackendTest, ReleaseIsResentWhenLeaderIsOverloaded) {
 
 TEST_F(RemoteBackendTest, EachReplyResendsOneCallThatWasPushedBackAndAReleaseGoesFirst) {
   std::vector<std::optional<absl::StatusOr<Reply>>> outcomes(51);
-  for (int i = 0; i < 50; ++i) Call(GetLock{"x"}, &outcomes[i]);
+  for (int i = 0; i < 50; ++i) Call(AcquireLock{.name = "x"}, &outcomes[i]);
   Call(ReleaseLock{.name = "x", .token = 1}, &outcomes[50]);
   FakeLink* const link = AwaitConnected("a:1");
   const std::vector<ClientRequest> first = std::exchange(link->sent, {});

@@ -21,6 +21,9 @@ using Written = absl::StatusOr<Revision>;
 
 class TimeoutsTest : public ::testing::Test {
  protected:
+  // The first session has waited for an election. A renewal then measures the round trip.
+  TimeoutsTest() { world_.RunFor(Seconds(4)); }
+
   // Delays all that the first client sends or gets, until `time` has passed.
   void StallFor(absl::Duration time) {
     SetClogged(true);
