@@ -26,9 +26,6 @@ void Prefetch(const void* address) {
 RemoteEngine::RemoteEngine(Loop* loop, LinkFactory factory, const RemoteBackendOptions& options)
     : loop_(loop),
       calls_max_(options.calls_max),
-      too_many_calls_(WithRetryAfter(absl::ResourceExhaustedError(absl::StrCat(
-                                         calls_max_, " calls are under way; try again later")),
-                                     kBusyPause)),
       cluster_(loop, std::move(factory), options, this) {}
 
 void RemoteEngine::Start(RequestPtr request) {
@@ -38,7 +35,9 @@ void RemoteEngine::Start(RequestPtr request) {
     refused = ClosedStatus(*request);
   } else if (requests_.CountLike(request->traits) >= calls_max_ && !request->traits.reserved) {
     // Reserved requests, such as releases, need no limit, because each belongs to an earlier grant.
-    refused = too_many_calls_;
+    refused = WithRetryAfter(absl::ResourceExhaustedError(
+                                 absl::StrCat(calls_max_, " calls are under way; try again later")),
+                             kBusyPause);
   }
   if (!refused.ok()) {
     // Posted, because a caller that retries at once would otherwise recurse.
@@ -252,7 +251,7 @@ void RemoteEngine::SendCloses(SessionId session, bool is_in_hurry) {
 // pending.
 void RemoteEngine::ArmTick() {
   if (std::exchange(is_tick_armed_, true)) return;
-  tick_ = loop_->At(loop_->Now() + kRequestTick, [this] { OnTick(); });
+  tick_ = loop_->At(loop_->Now() + requests_.TickInterval(), [this] { OnTick(); });
 }
 
 // Ends overdue requests, resends refused ones, and watches the connection.

@@ -143,7 +143,6 @@ class RemoteEngine final : private ClusterLink::User,
 
   Loop* const loop_;
   const std::size_t calls_max_;
-  const absl::Status too_many_calls_;  // made once, because a flood can need it very often
   Phase phase_ = Phase::kRunning;
 
   RequestTable requests_;

@@ -2,6 +2,7 @@
 #ifndef TENURE_BACKENDS_REMOTE_REQUEST_TABLE_H_
 #define TENURE_BACKENDS_REMOTE_REQUEST_TABLE_H_
 
+#include <algorithm>
 #include <compare>
 #include <cstddef>
 #include <cstdint>
@@ -61,7 +62,7 @@ class RequestTable {
   RequestAction Start(RequestPtr added, Reach reach, Now now);
   // For each request, oldest first, when `reach` has grown.
   RequestAction OnConnected(Request& request, Reach reach);
-  // For each request, oldest first, every kRequestTick.
+  // For each request, oldest first, after each TickInterval().
   RequestAction OnTick(Request& request, Reach reach, Instant now);
   // For a request that one of the methods Next...() has returned.
   RequestAction OnTurn(Request& request, Reach reach);
@@ -119,6 +120,10 @@ class RequestTable {
   // flood of them leaves room for commands.
   std::size_t CountLike(const Traits& traits) const {
     return traits.lane == Lane::kRead ? counts_.reads : requests_.size() - counts_.reads;
+  }
+  // The time until the next OnTick(). It grows with a flood, so that ticks leave time for replies.
+  absl::Duration TickInterval() const {
+    return std::max(kRequestTick, absl::Microseconds(requests_.size()));
   }
   bool awaits_reply() const { return queue_.in_flight() > 0 || queue_.awaits_late_replies(); }
   std::size_t in_flight() const { return queue_.in_flight(); }

@@ -166,17 +166,20 @@ Result<T> Await(SessionPtr session, Start&& start) {  // NOLINT(performance-unne
 }
 
 // Sends an operation that needs no session: a read, or a change of the cluster itself. T is the
-// expected type of Reply::result. `group` logs a timeout for overload.
+// expected type of Reply::result. `group` counts the call, and logs its timeout for overload.
 template <typename T>
-void Read(Backend& backend, std::weak_ptr<const SessionGroup> group, Operation operation,
-          absl::Duration timeout, absl::AnyInvocable<void(absl::StatusOr<T>) &&> done) {
+void Read(Backend& backend, const SessionGroup& group, Operation operation, absl::Duration timeout,
+          absl::AnyInvocable<void(absl::StatusOr<T>) &&> done) {
   Command command;
   command.machine_version = VersionFor(operation);
   command.operation = std::move(operation);
-  auto on_answer = [group = std::move(group), &loop = backend.loop(),
+  group.OnReadStarted();
+  auto on_answer = [weak = group.weak_from_this(), &loop = backend.loop(),
                     done = std::move(done)](absl::StatusOr<Reply> answer) mutable noexcept {
-    if (const auto logs = IsOverload(answer.status()) ? group.lock() : nullptr)
-      logs->WarnOfOverload(loop.Now(), loop);
+    if (const auto counts = weak.lock()) {
+      counts->OnReadEnded();
+      if (IsOverload(answer.status())) counts->WarnOfOverload(loop.Now(), loop);
+    }
     if (!answer.ok()) return std::move(done)(answer.status());
     T* result = std::get_if<T>(&answer->result);
     if (result == nullptr) return std::move(done)(RefusalStatus(*answer));
@@ -188,8 +191,9 @@ template <typename T>
 void Read(const HandleCore& core, Operation operation, absl::Duration timeout,
           absl::AnyInvocable<void(absl::StatusOr<T>) &&> done) {
   if (core.Refuses(done)) return;
-  Read(core.backend(), core.group()->weak_from_this(), std::move(operation), timeout,
-       std::move(done));
+  if (!core.group()->has_room_for_read())
+    return core.callbacks().Refuse(std::move(done), TooManyReadsStatus());
+  Read(core.backend(), *core.group(), std::move(operation), timeout, std::move(done));
 }
 template <typename T>
 void Read(const std::shared_ptr<HandleCore>& core, Operation operation, absl::Duration timeout,

@@ -273,6 +273,13 @@ absl::Status OverloadStatus() {
   return *status;
 }
 
+absl::Status TooManyReadsStatus() {
+  static const absl::Status* const status = new absl::Status(WithRetryAfter(
+      absl::ResourceExhaustedError("too many reads are under way; send fewer, or try later"),
+      absl::Milliseconds(100)));
+  return *status;
+}
+
 bool IsOverload(const absl::Status& status) {
   return absl::IsUnavailable(status) && RetryAfter(status) > absl::ZeroDuration();
 }

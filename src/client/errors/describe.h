@@ -54,6 +54,8 @@ absl::Status NoAnswerStatus(absl::string_view name, absl::Duration wait, const a
 // The status for a request that timed out because of overload. The status has a RetryAfter hint.
 // Its message names no call, so that hundreds of thousands of calls a second can share one object.
 absl::Status OverloadStatus();
+// The status for a read beyond SessionGroup::kReadsMax. It is one object too.
+absl::Status TooManyReadsStatus();
 // True if `status` is kUnavailable with a RetryAfter hint, as OverloadStatus() is.
 bool IsOverload(const absl::Status& status);
 

@@ -63,6 +63,12 @@ class SessionGroup : public std::enable_shared_from_this<SessionGroup> {
   void WarnOfMissingMember() const;
   // Logs that calls time out for overload, at most once a minute. Call it without a mutex held.
   void WarnOfOverload(Instant now, const Loop& loop) const;
+  // Count the unanswered calls that need no session. Beyond kReadsMax, such a call fails at once on
+  // its caller's thread, so that a thread cannot start them faster than the Loop ends them.
+  static constexpr std::size_t kReadsMax = 65536;
+  bool has_room_for_read() const { return reads_.load(std::memory_order_relaxed) < kReadsMax; }
+  void OnReadStarted() const { reads_.fetch_add(1, std::memory_order_relaxed); }
+  void OnReadEnded() const { reads_.fetch_sub(1, std::memory_order_relaxed); }
   LocalWins& wins() const { return wins_; }
   Keepers& keepers() const { return keepers_; }
   WorkList& work() const { return *work_; }
@@ -148,6 +154,7 @@ class SessionGroup : public std::enable_shared_from_this<SessionGroup> {
   StopHook on_parent_ending_;
 
   std::atomic<std::uint32_t> holders_lost_ = 0;
+  mutable std::atomic<std::size_t> reads_ = 0;
   mutable std::atomic<bool> lacks_member_ = false;
   mutable std::atomic<bool> outage_is_logged_ = false;
   mutable SeenLiterals misplaced_calls_;

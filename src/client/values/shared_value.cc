@@ -51,15 +51,17 @@ using ListDone = absl::AnyInvocable<void(absl::StatusOr<ValueList>) &&>;
 void ReadAfterWrite(client_internal::SessionCore& session, Operation read, absl::Duration timeout,
                     ListDone done) {
   auto notify = [weak_backend = std::weak_ptr(session.shared_backend()),
-                 group = session.group()->weak_from_this(),
+                 weak_group = session.group()->weak_from_this(),
                  done = std::move(done)](const client_internal::SessionPtr& /*session*/,
                                          const client_internal::Call& call,
                                          const absl::StatusOr<Reply>& answer) mutable {
     // After the session's end, no answer to the write will come.
     if (!answer.ok() && !call.SessionIsOver()) return std::move(done)(answer.status());
     const std::shared_ptr<Backend> backend = weak_backend.lock();
-    if (backend == nullptr) return std::move(done)(client_internal::ShutDownStatus());
-    client_internal::Read(*backend, std::move(group), call.operation(),
+    const auto group = weak_group.lock();
+    if (backend == nullptr || group == nullptr)
+      return std::move(done)(client_internal::ShutDownStatus());
+    client_internal::Read(*backend, *group, call.operation(),
                           call.TimeUntilDeadline(backend->loop().Now()), std::move(done));
   };
   session.Start(client_internal::NewCall(std::move(read), timeout, std::move(notify)));

@@ -3,10 +3,12 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <cstddef>
 #include <string>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "client/session/session_group.h"
 #include "tests/client/session/overload_scene.h"
 
 namespace tenure::client_internal {
@@ -63,6 +65,22 @@ INSTANTIATE_TEST_SUITE_P(Reads, FloodOfReadsTest,
                                            ReadLoad{"Inspect", Work::kInspect, 1200},
                                            ReadLoad{"ListLocks", Work::kListLocks, 120}),
                          [](const auto& each) { return each.param.name; });
+
+TEST(FloodOfReads, BeyondTheLimitIsRefusedOnTheCallersThreadAndLeavesRoomForCommands) {
+  OverloadScene scene({.latency = absl::Milliseconds(50)});
+  const Mutex mutex = scene.clients[0].mutex("x");
+  std::size_t refused = 0;
+  for (std::size_t i = 0; i < SessionGroup::kReadsMax + 10; ++i) {
+    mutex.Inspect(absl::Milliseconds(300), [&refused](const absl::StatusOr<LockDescription>& lock) {
+      refused += absl::IsResourceExhausted(lock.status()) ? 1 : 0;
+    });
+  }
+  EXPECT_EQ(refused, 10u);
+  const Guard guard = mutex.TryLock();
+  EXPECT_OK(guard);
+  scene.world.RunFor(Seconds(1));
+  EXPECT_OK(mutex.Inspect());
+}
 
 TEST(FloodOfWrites, IsServedNearCapacityAndEndsWithItsTimeouts) {
   OverloadScene scene({.command_cost = kCommandCost});
