@@ -534,7 +534,7 @@ void tenure_write_options_init(tenure_write_options* options, size_t size);
 // new revision, and may be NULL.
 //   TENURE_FAILED_PRECONDITION  `if_held` has ended, or is shared
 //   TENURE_ABORTED              The value's revision is not `if_revision`
-//   TENURE_UNAVAILABLE          The write was not sent in time, and is dropped
+//   TENURE_UNAVAILABLE          The write has timed out behind earlier calls, and is dropped
 //   TENURE_DEADLINE_EXCEEDED    No answer came. The write goes on in the background
 tenure_code tenure_set_value(tenure_coordinator* coordinator, tenure_slice name, tenure_slice bytes,
                              const tenure_write_options* options, uint64_t* revision,

@@ -71,8 +71,8 @@ class SharedValue {
   //   kAborted             The value's revision is not `if_revision`
   //   kInvalidArgument     `bytes` exceed ClusterLimits::value_bytes
   //   kResourceExhausted   The value is new, and the limit `values` or a quota is reached
-  //   kUnavailable         The write was not sent in time, and is dropped
-  //   kDeadlineExceeded    The write was sent, and goes on in the background. It takes effect at
+  //   kUnavailable         The write has timed out behind earlier calls, and is dropped
+  //   kDeadlineExceeded    The write goes on in the background. It takes effect at
   //                        most once, and before the session's next write or Get of this value
   //   kUnknown             No answer will come, as after the session's end. The write can still
   //                        take effect, also after a Get

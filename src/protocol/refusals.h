@@ -46,6 +46,9 @@ bool IsSessionsShare(const absl::Status& status);
 // thousands of waiters for one outcome could overflow their process's stream. The client asks again
 // for the rest. Short replies are always sent.
 inline constexpr std::size_t kLongRepliesBytesMax = 2 << 20;
+// The same for replies below 4 KiB, which a client of 0.7.0 would resend only 32 at a time. It is
+// half of a member's queue to a client, and the most that a client awaits for its reads.
+inline constexpr std::size_t kRepliesBytesMax = 8 << 20;
 
 }  // namespace tenure
 

@@ -344,16 +344,25 @@ TEST_F(RequestTableTest, NewestReadGoesFirstOnceOneHasTimedOutInTheQueueUnlessTh
   const std::vector<Request*> sent = ReadValuesOf4000Bytes(kValuesInFlight);
   const std::vector<Request*> hasty = ReadValuesOf4000Bytes(3, absl::Seconds(1));
   Request* const patient = ReadValuesOf4000Bytes(1, absl::Seconds(2)).front();
-  const std::vector<Request*> newest = ReadValuesOf4000Bytes(2, absl::Seconds(1));
+  const std::vector<Request*> newest = ReadValuesOf4000Bytes(3, absl::Seconds(1));
   auto answer_one = [&, answered = 0]() mutable {
     table.OnReply(*sent.at(answered++), kValueBytes, Now);
     return SendQueued();
   };
   EXPECT_EQ(answer_one(), std::vector{hasty[0]});
   TimeOut(*hasty[1]);
-  EXPECT_EQ(answer_one(), std::vector{newest[1]});
+  EXPECT_EQ(answer_one(), std::vector{newest[2]});
   TimeOut(*hasty[2]);
+  EXPECT_EQ(answer_one(), std::vector{newest[1]});
   EXPECT_EQ(answer_one(), std::vector{patient});
+}
+
+TEST_F(RequestTableTest, ReadWithAnEarlierDeadlineTakesTurnsWithPatientOnes) {
+  const std::vector<Request*> patient = ReadValuesOf4000Bytes(kValuesInFlight + 2);
+  const std::vector<Request*> hasty = ReadValuesOf4000Bytes(2, absl::Seconds(1));
+  for (int i = 0; i < 4; ++i) table.OnReply(*patient[i], kValueBytes, Now);
+  EXPECT_EQ(SendQueued(),
+            (std::vector{hasty[1], patient[kValuesInFlight], hasty[0], patient.back()}));
 }
 
 TEST_F(RequestTableTest, EachReadThatIsPushedBackLowersTheLimitOfReads) {

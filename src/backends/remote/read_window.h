@@ -8,7 +8,6 @@
 #include <cstdint>
 
 #include "absl/container/flat_hash_map.h"
-#include "absl/functional/function_ref.h"
 #include "backends/remote/request.h"
 #include "client/session/send_limit.h"
 #include "protocol/refusals.h"
@@ -21,7 +20,7 @@ namespace tenure::backends {
 // counts as much as the recent replies of its kind. Pure, and not thread-safe.
 class ReadWindow {
  public:
-  bool HasRoom() const { return bytes_ < kLongRepliesBytesMax && limit_.HasRoom(); }
+  bool HasRoom() const { return bytes_ < bytes_max_ && limit_.HasRoom(); }
   // True while replies are due to reads that have ended.
   bool has_overdue() const { return !overdue_.empty(); }
 
@@ -29,7 +28,7 @@ class ReadWindow {
   // `read` has its next stage already. Call one of the next three first, if it applies.
   void OnReturned(const Request& read);
 
-  void OnReply(const Request& read, std::size_t bytes, absl::FunctionRef<Instant()> now);
+  void OnReply(const Request& read, std::size_t bytes, Instant now);
   void OnPushedBack(Instant now) { limit_.OnPushedBack(now); }
   // The read ends in flight, as at its timeout. Its reply still comes, so it keeps its share.
   void OnOverdue(const Request& read);
@@ -48,8 +47,13 @@ class ReadWindow {
   static constexpr std::size_t kReadsMax = kLongRepliesBytesMax / kLongReplyBytes;
 
   void Learn(std::uint8_t reply_kind, std::size_t bytes);
+  void Resize(std::size_t bytes, Instant now);
+  void Shrink();
 
   std::size_t bytes_ = 0;
+  std::size_t bytes_max_ = kLongRepliesBytesMax;
+  Instant period_end_;
+  std::size_t period_bytes_ = 0;  // of the replies that have come in time, in the present period
   std::array<std::size_t, kReplyKinds> mean_bytes_ = {};  // 0 before the first reply
   absl::flat_hash_map<std::uint64_t, Overdue> overdue_;   // by the request's id
   client_internal::SendLimit limit_{kReadsMax};

@@ -84,8 +84,8 @@ absl::Status ClosedStatus(const RequestState& request) {
 
 absl::Status TimeoutStatus(const RequestState& request, const TimeoutFacts& facts) {
   absl::Status cause = facts.trouble;
-  if (!request.refusals.own.ok() && !facts.is_crowded_out && (cause.ok() || facts.has_route))
-    cause = request.refusals.own;
+  if (!request.delays.own_refusal.ok() && !facts.is_crowded_out && (cause.ok() || facts.has_route))
+    cause = request.delays.own_refusal;
   // Any other trouble, such as a leader that has gone silent, is the better explanation.
   if (IsFullQueue(cause) ||
       (facts.is_crowded_out && (cause.ok() || absl::IsResourceExhausted(cause)))) {

@@ -61,11 +61,12 @@ enum class Stage : std::uint8_t {
   kDone,
 };
 
-// What members have said of a request. Only the error at its timeout depends on it.
-struct Refusals {
+// What has held a request up. Only the error at its timeout depends on it.
+struct Delays {
   bool any_concerned_others = false;  // see Verdict::concerns_others
   bool last_was_push_back = false;
-  absl::Status own;  // the last refusal, if that concerns only this request
+  bool was_queued = false;
+  absl::Status own_refusal;  // the last refusal, if that concerns only this request
 };
 
 struct RequestState {
@@ -93,7 +94,7 @@ struct RequestState {
   Lane lane = Lane::kOrdinary;
   int pause_ticks = 0;  // in kPaused and kPushedBack: the ticks that pass before one resends it
   std::size_t reply_bytes = 0;  // in flight in Lane::kRead: its share of the ReadWindow
-  Refusals refusals;
+  Delays delays;
 };
 struct Request : RequestState {
   std::uint64_t id() const { return message.id; }

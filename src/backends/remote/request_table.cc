@@ -79,20 +79,20 @@ Verdict RequestTable::OnRefusal(Request& request, Refusal refusal, Busy busy,
       request.lane != Lane::kRead)
     request.lane = Lane::kLongReply;
   request.may_have_run |= verdict.may_have_run;
-  request.refusals.last_was_push_back = busy == Busy::kQueueFull;
+  request.delays.last_was_push_back = busy == Busy::kQueueFull;
   NoteRefusal(request, verdict, trouble);
   return verdict;
 }
 
 void RequestTable::NoteRefusal(Request& request, const Verdict& verdict,
                                const absl::Status& trouble) {
-  request.refusals.own = verdict.concerns_others ? absl::OkStatus() : trouble;
-  if (verdict.concerns_others && !std::exchange(request.refusals.any_concerned_others, true))
+  request.delays.own_refusal = verdict.concerns_others ? absl::OkStatus() : trouble;
+  if (verdict.concerns_others && !std::exchange(request.delays.any_concerned_others, true))
     ++refused_;
 }
 
 RequestPtr RequestTable::OnReply(Request& request, std::size_t bytes, Now now) {
-  if (request.lane == Lane::kRead) queue_.reads().OnReply(request, bytes, now);
+  if (request.lane == Lane::kRead) queue_.reads().OnReply(request, bytes, now());
   if (request.lane == Lane::kLongReply) queue_.OnLongReply(bytes);
   Move(request, Stage::kInFlight, Stage::kDone);
   return requests_.Extract(request.id());
@@ -168,11 +168,12 @@ void RequestTable::Move(Request& request, Stage from, Stage to) {
     queue_.OnSent(request);
   } else if (to == Stage::kDone) {
     counts_.Add(request.traits, -1);
-    if (request.refusals.any_concerned_others) --refused_;
+    if (request.delays.any_concerned_others) --refused_;
     if (request.is_patient) --patient_;
     if (command_ids_.has_value()) command_ids_->erase({request.session, request.sequence});
   } else if (to == Stage::kQueued) {
     queue_.Add(request);
+    request.delays.was_queued = true;
   } else if (to == Stage::kPushedBack) {
     pushed_back_.emplace(request);
   }
@@ -206,8 +207,9 @@ bool RequestTable::AnyOf(absl::FunctionRef<bool(const Request&)> matches) const 
 
 bool RequestTable::IsCrowdedOut(const Request& request, bool is_leader_heard) const {
   // A full window means overload while the leader answers, and an outage otherwise.
-  if (request.lane == Lane::kRead && queue_.has_queued_reads() && is_leader_heard) return true;
-  return request.refusals.last_was_push_back ||
+  const bool met_full_window = request.delays.was_queued || queue_.has_queued_reads();
+  if (request.lane == Lane::kRead && met_full_window && is_leader_heard) return true;
+  return request.delays.last_was_push_back ||
          (request.stage == Stage::kQueued && !pushed_back_.empty());
 }
 

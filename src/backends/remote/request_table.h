@@ -112,7 +112,7 @@ class RequestTable {
   // True if a request other than `served` waits after a refusal that concerns others. `served` may
   // be null.
   bool HasRefusedBeside(const Request* served) const {
-    return refused_ > (served != nullptr && served->refusals.any_concerned_others ? 1u : 0u);
+    return refused_ > (served != nullptr && served->delays.any_concerned_others ? 1u : 0u);
   }
 
   bool empty() const { return requests_.empty(); }
@@ -172,7 +172,7 @@ class RequestTable {
   absl::btree_set<ResendRank> pushed_back_;
   Counts counts_;
   int patient_ = 0;          // the requests with RequestState::is_patient
-  std::size_t refused_ = 0;  // the requests with Refusals::any_concerned_others
+  std::size_t refused_ = 0;  // the requests with Delays::any_concerned_others
 };
 
 }  // namespace tenure::backends

@@ -46,15 +46,19 @@ Request* SendQueue::FindNext(const NumberedTable<RequestPtr>& requests) {
   return nullptr;
 }
 
-// If reads time out in the queue, its oldest read will probably be next, and a reply to it would
-// come too late. So the newest read goes first, unless the oldest may wait twice as long as those.
 Request* SendQueue::NextIn(Lane lane, const NumberedTable<RequestPtr>& requests) {
   std::deque<std::uint64_t>& ids = QueueOf(lane).ids;
   while (requests.Find(ids.front()) == nullptr) ids.pop_front();
   Request* const oldest = requests.Find(ids.front()).get();
-  if (lane != Lane::kRead || oldest->timeout >= 2 * gave_up_after_) return oldest;
+  if (lane != Lane::kRead) return oldest;
   while (requests.Find(ids.back()) == nullptr) ids.pop_back();
-  return requests.Find(ids.back()).get();
+  Request* const newest = requests.Find(ids.back()).get();
+  // If reads time out in the queue, the oldest will probably be next, and a reply to it would come
+  // too late. The exception is a patient read, which may wait twice as long as those.
+  if (oldest->timeout < 2 * gave_up_after_) return newest;
+  // A read with an earlier deadline takes turns with the patient ones before it.
+  is_turn_of_newest_ = !is_turn_of_newest_ && !newest->deadline.Reached(oldest->deadline);
+  return is_turn_of_newest_ ? newest : oldest;
 }
 
 void SendQueue::OnLongReply(std::size_t bytes) {

@@ -326,6 +326,8 @@ CallActions CallTable::OnTurn(const CallPtr& call, Instant now) {
   CallActions actions;
   // The timers of a busy Loop are late, and such a call must not be sent after its deadline.
   if (call->is_droppable() && now.Reached(call->deadline)) {
+    // The table no longer has the call, and the session may end before that timeout.
+    if (std::exchange(call->blocks_name, false)) FreeName(*call, actions);
     actions.time_out_later = true;
   } else {
     Send(call, actions);

@@ -17,12 +17,13 @@ namespace tenure::member {
 namespace {
 
 // Replaces the requester's newest reply with a kUncertain refusal if it is long and would exceed
-// kLongRepliesBytesMax.
+// the limit for one message.
 void LimitLongReplies(Requester& requester) {
   ClientReply& newest = requester.out.replies.back();
   const std::size_t bytes = newest.reply.size();
   if (bytes < kLongReplyBytes) return;
-  if (requester.out_bytes == 0 || requester.out_bytes + bytes <= kLongRepliesBytesMax) {
+  const std::size_t limit = bytes < (4 << 10) ? kRepliesBytesMax : kLongRepliesBytesMax;
+  if (requester.out_bytes == 0 || requester.out_bytes + bytes <= limit) {
     requester.out_bytes += bytes;
     return;
   }

@@ -65,8 +65,8 @@ class SharedValue:
 
         if_revision: Raises Aborted unless the value has this revision, or with 0 unless it is absent.
         if_held: Raises FailedPrecondition unless this exclusive lock, term or partition is still held.
-        timeout: After it, the call raises Unavailable if the write is unsent, and so dropped. Otherwise it raises
-            DeadlineExceeded, and the write goes on in the background, as it does after a cancellation.
+        timeout: After it, a write that still waits behind earlier calls is dropped, and raises Unavailable. Any other
+            raises DeadlineExceeded, and goes on in the background, as it does after a cancellation.
         """
         with self._write(lib.tenure_set_value_start, [_c.slice_of(data)], if_revision, if_held, timeout) as call:
             return _take_value(call.wait()).revision

@@ -299,6 +299,24 @@ TEST(CallTableTest, WriteInTheBacklogIsDroppedAtItsTimeoutAndFreesItsName) {
   EXPECT_EQ(actions.reads, std::vector{read});
 }
 
+TEST(CallTableTest, WriteThatIsOverdueAtItsTurnTimesOutAfterItsSessionHasEnded) {
+  const auto now = [] { return Instant(); };
+  CallTable table(2);
+  const CallPtr write =
+      NewChange(WriteValue{.name = "v"}, absl::Seconds(1), [](const absl::Status&) {});
+  write->deadline = now();
+  const CallPtr first = NewChange(Forget{});
+  for (const CallPtr& call : {first, write}) table.Start(call, now);
+  absl::StatusOr<Reply> reply = Reply();
+  table.OnAnswer(first, reply, now);
+  ASSERT_TRUE(table.BeginSending());
+  ASSERT_EQ(table.NextToSend(now()), write);
+  ASSERT_TRUE(table.OnTurn(write, now()).time_out_later);
+  table.OnSessionEnd(/*sends_reserved=*/true);
+  table.OnTimeout(write, /*is_silent=*/false, absl::OkStatus(), now());
+  EXPECT_TRUE(absl::IsUnavailable(write->give_up_error));
+}
+
 TEST(CallTableTest, CallerThatTimedOutGetsItsErrorWithTheCancelsAnswer) {
   CallScene scene(/*is_wait=*/true, Stage::kCancelling);
   EXPECT_EQ(scene.AnswerUndo(Reply()), "done answered give-up");

@@ -82,6 +82,12 @@ TEST(FloodOfReads, BeyondTheLimitIsRefusedOnTheCallersThreadAndLeavesRoomForComm
   EXPECT_OK(mutex.Inspect());
 }
 
+TEST(FloodOfReads, IsNoFloodForAFastLinkWithALongRoundTrip) {
+  OverloadScene scene({.latency = absl::Milliseconds(50)});
+  ASSERT_OK(scene.clients[0].shared_value("large/0").Set(std::string(4000, 'x')));
+  EXPECT_THAT(scene.Offer({.work = Work::kGet}, 8000, Seconds(4)).failed, ::testing::IsEmpty());
+}
+
 TEST(FloodOfWrites, IsServedNearCapacityAndEndsWithItsTimeouts) {
   OverloadScene scene({.command_cost = kCommandCost});
   const Calls calls = {.work = Work::kSet, .names = 5000};

@@ -164,11 +164,19 @@ TEST_F(ResponderTest, StatusReplyCarriesTheStateMachinesRevision) {
 TEST_F(ResponderTest, LongRepliesBeyondTwoMebibytesPerTurnEndUncertain) {
   responder_.Answer({Client(1), 1}, std::string(1 << 20, 'x'));
   responder_.Answer({Client(1), 2}, std::string(1 << 20, 'x'));
-  responder_.Answer({Client(1), 3}, std::string(kLongReplyBytes, 'x'));
-  responder_.Answer({Client(1), 4}, std::string(kLongReplyBytes - 1, 'x'));
+  responder_.Answer({Client(1), 3}, std::string(4096, 'x'));
+  responder_.Answer({Client(1), 4}, std::string(4095, 'x'));
   EXPECT_THAT(RepliesTo(1),
               ElementsAre(Outcome(1, Refusal::kNone), Outcome(2, Refusal::kNone),
                           Outcome(3, Refusal::kUncertain), Outcome(4, Refusal::kNone)));
+}
+
+TEST_F(ResponderTest, RepliesBelowFourKibibytesEndUncertainBeyondEightMebibytesPerTurn) {
+  responder_.Answer({Client(1), 1}, std::string(8 << 20, 'x'));
+  responder_.Answer({Client(1), 2}, std::string(kLongReplyBytes, 'x'));
+  responder_.Answer({Client(1), 3}, std::string(kLongReplyBytes - 1, 'x'));
+  EXPECT_THAT(RepliesTo(1), ElementsAre(Outcome(1, Refusal::kNone), Outcome(2, Refusal::kUncertain),
+                                        Outcome(3, Refusal::kNone)));
 }
 
 // When only some missed events fit, the client asks again from the last event that it got.
