@@ -433,7 +433,7 @@ TEST_F(RemoteBackendTest, CloseOfALapsedSessionDialsSeldomAfterOneMoreTtlAndIsSt
   const Reply opened = {.result =
                             SessionOpened{.session = 1, .ttl_ns = absl::ToInt64Nanoseconds(ttl)}};
   Send(link, {.replies = {{.id = link->sent.at(0).id, .reply = machine::EncodeReply(opened)}}});
-  ASSERT_TRUE(session.ok());
+  ASSERT_OK(session);
   RefuseDialsFor(ttl);
   EXPECT_GE(RefuseDialsFor(ttl - absl::Seconds(1)), 35);
   RefuseDialsFor(absl::Seconds(1));

@@ -64,7 +64,7 @@ def _on_statement(connection: Any, cursor: object, statement: str, *details: obj
     if not active_watches():
         return
     # With the isolation level AUTOCOMMIT, the transaction exists only in SQLAlchemy.
-    transaction = None if connection._is_autocommit_isolation() else connection.get_transaction()
+    transaction: Any = None if connection._is_autocommit_isolation() else connection.get_transaction()
     if transaction is not None:
         driver = getattr(connection.connection, "driver_connection", None)
         note_statement(transaction, lambda: transaction.is_active and not is_idle(driver), statement, cursor)
