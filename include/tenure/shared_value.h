@@ -72,8 +72,8 @@ class SharedValue {
   //   kInvalidArgument     `bytes` exceed ClusterLimits::value_bytes
   //   kResourceExhausted   The value is new, and the limit `values` or a quota is reached
   //   kUnavailable         The write has timed out behind earlier calls, and is dropped
-  //   kDeadlineExceeded    The write goes on in the background. It takes effect at
-  //                        most once, and before the session's next write or Get of this value
+  //   kDeadlineExceeded    The write goes on in the background. It takes effect at most once, and
+  //                        before the session's next write or Get of this value
   //   kUnknown             No answer will come, as after the session's end. The write can still
   //                        take effect, also after a Get
   absl::StatusOr<Revision> Set(TextArg bytes, WriteOptions options = {}) const;

@@ -57,6 +57,7 @@ constexpr Meaning kWait = {kTry, kTry, kShortWait, kShortWait, kEndless, kEndles
 constexpr Meaning kPeriod = {kRefused, kRefused, kRefused, kAccepted, kAccepted, kAccepted};
 constexpr Meaning kTtl = {kRefused, kRefused, kRefused, kAccepted, kAccepted, kRefused};
 constexpr Meaning kDelay = {kRefused, kAccepted, kAccepted, kAccepted, kRefused, kRefused};
+constexpr Meaning kHint = {kEndless, kEndless, kEndless, kEndless, kEndless, kEndless};
 constexpr Meaning kMemberOption = {kRefused, kRefused, kRefused, kRefused, kRefused, kRefused};
 
 std::vector<std::pair<Duration, Effect>> Cells(const Meaning& meaning) {
@@ -109,6 +110,14 @@ Status Execute(Scene& s, ExecuteOptions options) {
   return s.store().Execute("k", "", work, std::move(options)).status();
 }
 
+Status Call(Scene& s, const CallOptions& options) {
+  std::optional<Status> status;
+  const auto done = [&](const absl::StatusOr<Reply>& reply) { status = reply.status(); };
+  s.node().loop().Drive([&] { s.c.backend()->Call({.operation = ListLocks{}}, options, done); },
+                        [&] { return status.has_value(); });
+  return *status;
+}
+
 // Each call first prepares what it needs, and only then calls s.Edge() for the duration, because
 // Edge() starts the timing and may cut the network.
 // clang-format off
@@ -122,14 +131,9 @@ constexpr Row kRows[] = {
    [](Scene& s) { return s.Begin().Extend(absl::Hours(1), s.Edge()); }},
   {"Attempt::Fail(timeout)", kTimeout,
    [](Scene& s) { return s.Begin().Fail(absl::NotFoundError("no"), s.Edge()); }},
-  {"CallOptions::timeout", kTimeout, [](Scene& s) {
-     std::optional<Status> status;
-     const auto done = [&](const absl::StatusOr<Reply>& reply) { status = reply.status(); };
-     const CallOptions options = {.timeout = s.Edge()};
-     s.node().loop().Drive([&] { s.c.backend()->Call({.operation = ListLocks{}}, options, done); },
-                           [&] { return status.has_value(); });
-     return *status;
-   }},
+  {"CallOptions::timeout", kTimeout, [](Scene& s) { return Call(s, {.timeout = s.Edge()}); }},
+  {"CallOptions::eager_for", kHint,
+   [](Scene& s) { return Call(s, {.timeout = kInfinite, .eager_for = s.Edge()}); }},
   {"Admin::AddMember(timeout)", kTimeout,
    [](Scene& s) { return Answered(s.c.AddMember("n1", "n1:1", s.Edge())); }},
   {"Admin::BreakAttempt(timeout)", kTimeout, [](Scene& s) {
