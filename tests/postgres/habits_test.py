@@ -47,13 +47,13 @@ class Programs(OnMemory):
     @needs('psycopg2')
     def test_composed_and_joined_statements_count_as_uncommitted_writes(self):
         run_in_new_process(f'''
-            import django, django.conf, psycopg2.extensions, psycopg2.sql, sys, tenure
+            import django, django.conf, importlib, psycopg2.extensions, tenure
             given = psycopg2.extensions.parse_dsn({server.direct!r})
             django.conf.settings.configure(DATABASES={{'default': {{
                 'ENGINE': 'django.db.backends.postgresql', 'NAME': given.pop('dbname'), 'OPTIONS': given}}}})
             django.setup()
             from django.db import connection, transaction
-            sql = sys.modules.get('psycopg.sql', psycopg2.sql)
+            sql = importlib.import_module(connection.Database.__name__ + '.sql')
             connection.cursor().execute('CREATE TEMPORARY TABLE t (n int)')
             for write in (sql.SQL('INSERT INTO {{}} VALUES (1)').format(sql.Identifier('t')),
                           b'INSERT INTO t VALUES (1)', "SET LOCAL lock_timeout = '1s'; INSERT INTO t VALUES (1)"):
