@@ -61,7 +61,8 @@ done
 
 from_conda_forge() {  # DIRECTORY PACKAGE...
   command -v micromamba >/dev/null || { echo "tests/setup.sh: install micromamba, which the group \`tools\` needs" >&2; exit 69; }
-  micromamba create -y -q -c conda-forge -p "$@" >/dev/null
+  # `micromamba create` refuses a directory that has other files, such as the environments of Python.
+  mkdir -p "$1/conda-meta" && micromamba install -y -q -c conda-forge -p "$@" >/dev/null
 }
 if [ -n "$tools" ]; then
   [ -x "$tools/bin/actionlint" ] || from_conda_forge "$tools" kubernetes-server kubernetes-client etcd conan actionlint
