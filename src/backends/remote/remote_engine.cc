@@ -199,8 +199,9 @@ void RemoteEngine::AfterCallback(RequestPtr ended) {
   }
   if (drained_ && requests_.empty()) std::exchange(drained_, nullptr)();
   constexpr std::size_t kSpareBytesMax = 1024;
-  if (ended->message.command.capacity() > kSpareBytesMax) return;
+  if (spare_ != nullptr || ended->message.command.capacity() > kSpareBytesMax) return;
   static_cast<RequestState&>(*ended) = {};
+  ended->done = nullptr;
   ended->message.command.clear();
   spare_ = std::move(ended);
 }

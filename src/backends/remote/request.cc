@@ -8,10 +8,10 @@ namespace tenure::backends {
 namespace {
 
 RequestKind KindOfOperation(const Operation& operation, const CallOptions& options) {
+  if (IsWrite(operation)) return RequestKind::kWrite;
   if (std::holds_alternative<GetStatus>(operation) && !options.from_leader)
     return RequestKind::kStatus;
-  if (IsForMember(operation)) return RequestKind::kMember;
-  return IsWrite(operation) ? RequestKind::kWrite : RequestKind::kRead;
+  return IsForMember(operation) ? RequestKind::kMember : RequestKind::kRead;
 }
 
 bool Administers(const Operation& operation) {
@@ -57,7 +57,7 @@ Traits TraitsOf(const Command& command, const CallOptions& options) {
           .retry = options.retry,
           .insist = options.insist || reserved,
           .settles = options.settles,
-          .reply_kind = ReplyKindOf(operation)};
+          .reply_kind = changes ? std::uint8_t{0} : ReplyKindOf(operation)};
 }
 
 }  // namespace tenure::backends

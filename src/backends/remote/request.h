@@ -43,7 +43,8 @@ struct Traits {
   bool insist = false;            // CallOptions::insist, or reserved
   bool settles = false;           // CallOptions::settles
 
-  std::uint8_t reply_kind = 0;  // below kReplyKinds; replies of one kind have similar lengths
+  std::uint8_t reply_kind =
+      0;  // of a read, below kReplyKinds; replies of a kind have similar lengths
 
   bool needs_leader() const { return kind != RequestKind::kStatus && kind != RequestKind::kMember; }
 };
@@ -85,7 +86,6 @@ struct RequestState {
   Instant deadline = Instant::InfiniteFuture();
   Instant eager_until = Instant::InfiniteFuture();  // see CallOptions::eager_for
   std::optional<std::weak_ptr<const void>> owner;
-  Backend::Done done;
 
   // ---- Only the RequestTable changes these.
   Stage stage = Stage::kNew;
@@ -99,6 +99,7 @@ struct RequestState {
 struct Request : RequestState {
   std::uint64_t id() const { return message.id; }
 
+  Backend::Done done;
   ClientRequest message;
 };
 using RequestPtr = std::unique_ptr<Request>;

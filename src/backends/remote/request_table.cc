@@ -125,7 +125,8 @@ std::vector<std::uint64_t> RequestTable::OnDisconnected(bool none_ran) {
 // ---- Transitions
 
 // A new request is sent once even if it is abandoned, as is the release by a guard's destructor.
-RequestAction RequestTable::Offer(Request& request, Stage from, Reach reach) {
+[[gnu::always_inline]] inline RequestAction RequestTable::Offer(Request& request, Stage from,
+                                                                Reach reach) {
   Stage to = Stage::kInFlight;
   RequestAction action = RequestAction::kNone;
   if (!HasRoute(request, reach)) {
@@ -143,7 +144,8 @@ RequestAction RequestTable::Offer(Request& request, Stage from, Reach reach) {
   return action;
 }
 
-void RequestTable::Move(Request& request, Stage from, Stage to) {
+// Most callers know the stages, so inlining removes most branches.
+[[gnu::always_inline]] inline void RequestTable::Move(Request& request, Stage from, Stage to) {
   Require(request.stage == from && from != Stage::kDone && to != Stage::kNew,
           "a request moves on from its own stage");
   request.stage = to;

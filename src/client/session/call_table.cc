@@ -51,7 +51,7 @@ void EndRead(const CallPtr& read, CallActions& actions) {
   Require(read->caller == Caller::kWaiting, "a read ends when its caller gives up");
   read->stage = Stage::kDone;
   read->caller = Caller::kAnswered;
-  actions.reads.push_back(read);
+  actions.reads.push_front(read);
 }
 
 void StartUndo(const CallPtr& wait, Operation&& undo, CallActions& actions) {

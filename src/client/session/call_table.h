@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <forward_list>
 #include <utility>
 #include <vector>
 
@@ -48,9 +49,9 @@ struct CallActions {
   bool time_out_later = false;    // report its timeout on the Loop
   bool run_outcome = false;       // the call is done
   Answer answer = Answer::kNone;
-  Call* answered = nullptr;    // whose caller gets `answer`: the call, or `undone`
-  CallPtr undone;              // the wait that this finished cancel or release has undone
-  std::vector<CallPtr> reads;  // their callers get an empty reply: see CallState::is_read()
+  Call* answered = nullptr;          // whose caller gets `answer`: the call, or `undone`
+  CallPtr undone;                    // the wait that this finished cancel or release has undone
+  std::forward_list<CallPtr> reads;  // their callers get an empty reply: see CallState::is_read()
 };
 
 // Holds a session's calls from their start to their final answer, and decides what happens to each.

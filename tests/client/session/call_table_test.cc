@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <forward_list>
 #include <string>
 #include <utility>
 #include <variant>
@@ -296,7 +297,7 @@ TEST(CallTableTest, WriteInTheBacklogIsDroppedAtItsTimeoutAndFreesItsName) {
   EXPECT_EQ(write->stage, Stage::kDone);
   EXPECT_TRUE(absl::IsUnavailable(write->give_up_error));
   EXPECT_EQ(next->stage, Stage::kBacklog);
-  EXPECT_EQ(actions.reads, std::vector{read});
+  EXPECT_EQ(actions.reads, std::forward_list{read});
 }
 
 TEST(CallTableTest, WriteThatIsOverdueAtItsTurnTimesOutAfterItsSessionHasEnded) {
