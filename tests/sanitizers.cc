@@ -47,6 +47,8 @@ const char* __tsan_default_suppressions() {
          "race:grpc::internal::CallOpClientRecvStatus::FinishOp\n"
          "race:grpc::internal::CallbackUnaryHandler\n"
          "race:absl/status/status.h\n"
+         // It writes a long reply into gRPC's buffer, which an in-process channel hands on.
+         "race:google::protobuf::io::EpsCopyOutputStream::WriteRawFallback\n"
          "race:google::protobuf::internal::AssignDescriptors\n"
          "thread:grpc_core::Thread::Thread\n";
 }
