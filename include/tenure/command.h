@@ -8,6 +8,7 @@
 #ifndef TENURE_COMMAND_H_
 #define TENURE_COMMAND_H_
 
+#include <cstddef>
 #include <cstdint>
 #include <limits>
 #include <string>
@@ -443,17 +444,35 @@ enum class MemberAction : std::uint8_t {
   // Sent to any member without a cluster, which answers at once. The processes in `incarnations`
   // may form one (MemberOptions::form_on_order).
   kForm = 7,
+  // Sent each second by a replica under dns://, with its name and address. Answered at once: with
+  // an empty status if it is a member or is invited, and otherwise with kAbsent. That has a message
+  // if the replica cannot become a voter.
+  kVolunteer = 8,
+};
+inline constexpr std::size_t kPlaceBytesMax = 128;
+// What such a replica tells the leader.
+struct VolunteerNotice {
+  std::string place = {};  // replicas in one place can fail together
+  std::int64_t uptime_ns = 0;
+  std::uint32_t machine_version = 0;  // the newest of its program
+  std::uint32_t version_hold = 0;     // MemberOptions::machine_version_hold
+  bool is_leaving = false;            // its shutdown has begun
+  std::int64_t shutdown_spent_ns = 0;
+  std::int64_t shutdown_left_ns = 0;
+  bool is_free = false;      // its member is in no cluster
+  bool was_reached = false;  // a message of the cluster has arrived at its address
 };
 struct ChangeMembers {
   MemberAction action = MemberAction::kAdd;
   std::string name;
-  std::string address;            // for kAdd
+  std::string address;            // for kAdd and kVolunteer
   std::string replaced;           // for kAdd: a member to remove in the same change. For kTransfer:
                                   // the leader that should hand over; done if another member leads
   std::vector<std::string> lost;  // for kRecover: voters that never return with their data
   bool assert_new = false;        // for kRecover: no earlier holder is still alive
   // For kForm: those of all listed members, in the order of their names.
   std::vector<std::uint64_t> incarnations = {};
+  VolunteerNotice volunteer = {};  // for kVolunteer
 };
 
 // Any one of the commands above. Like ReplyResult and EventBody, it is a class and not an alias, so

@@ -105,8 +105,18 @@ enum class ConditionKind : std::uint8_t {
   // The member's secret_file has several secrets. The message says how many connections still use
   // another one than the first.
   kSecretChanging = 44,
+  // The replica is no member, and uses the cluster whose leader is at `address`. That is no fault.
+  kVolunteers = 45,
+  // The replica is no member, and finds no leader of the cluster that it has used.
+  kVotersGone = 46,
+  // Too few replicas run for the number of voters that the leader wants.
+  kTooFewVoters = 47,
+  // A majority of the voters are in one place, such as on one host.
+  kVotersSharePlace = 48,
+  // A new voter would need over half of a shutdown's limit to copy the state.
+  kCopyTooSlow = 49,
 };
-inline constexpr ConditionKind kLastConditionKind = ConditionKind::kSecretChanging;
+inline constexpr ConditionKind kLastConditionKind = ConditionKind::kCopyTooSlow;
 
 // A condition has the details that apply to its cause. Their names are:
 //   peer, peers           The other member or members that the condition concerns

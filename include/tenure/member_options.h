@@ -24,6 +24,9 @@
 namespace tenure {
 
 class MetricSink;  // metrics.h
+namespace client_internal {
+class ReplicaBoard;  // src/protocol/replica_board.h
+}  // namespace client_internal
 
 // The two implementations of Tenure's protocol, which is gRPC over HTTP/2. Members and clients of
 // both kinds work together (docs/operate/clients.md).
@@ -217,6 +220,9 @@ struct MemberOptions {
   // by name or number. So does its status page without a certificate. `require_tls = false` admits
   // everybody.
   std::vector<std::string> local_users = {};
+
+  // Set by StartReplica under dns:// (replica.h).
+  std::shared_ptr<client_internal::ReplicaBoard> board = nullptr;
 };
 
 // Checks `id`, `cluster` and `limits` without starting anything. kInvalidArgument says what to

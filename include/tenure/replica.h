@@ -33,9 +33,11 @@ class MonitorStarter;  // src/open/replica_monitor.h
 
 struct ReplicaOptions {
   // `member.id` (TENURE_ID) is this replica's name. By default that is the host's name, without its
-  // domain unless the list has the whole name.
+  // domain unless the list has the whole name. Under dns://, a digest of the address is appended.
   //
   // `member.cluster` (TENURE_CLUSTER) has no default, and is one of these:
+  //   "dns://peers:7400"        A name that resolves to all replicas. Some of them vote, and others
+  //                             take over when those stop (docs/use/random_names.md)
   //   "a=host:7400,b=..."       The members. A replica with one of these names runs that member
   //   "tenure://host:7400,..."  A cluster that runs elsewhere, as for Open (tenure.h)
   //   "etcd://host:2379,..."    An etcd, as for etcd::Open (etcd/connect.h)
@@ -88,6 +90,16 @@ struct ReplicaOptions {
   std::string session_file = {};
   // Set by EnableHttpServer (monitoring/http_server.h).
   std::shared_ptr<const client_internal::MonitorStarter> monitor = nullptr;
+
+  // Under dns:// only. How many voters the leader keeps: 3 or 5. Give every replica the same.
+  int voters = 3;
+  // Under dns:// only. The leader spreads the voters over zones. Empty: each host is a zone. At
+  // most 128 bytes.
+  std::string zone = {};
+  // Under dns:// only. The host:port at which other replicas reach this one, and which it binds
+  // unless `member.listen` is set. Empty: the source address of the default route, with the port of
+  // the name. The replica then binds all addresses.
+  std::string address = {};
 };
 
 struct Readiness {
@@ -97,7 +109,9 @@ struct Readiness {
   // - True while this replica's member waits for members that the platform starts only after this
   //   one is ready (ClusterStatus::waits_for_start).
   // - False while this replica's member belongs to the cluster, but is catching up, has failed, or
-  //   has no link with a running voter yet. So a rolling update does not go on too early.
+  //   has no link with a running voter yet. So a rolling update does not go on too early. Under
+  //   dns://, it is false only before its first pass, while the leader cannot make it a voter, or
+  //   for up to a minute while a new voter copies the state.
   bool passes_probe = false;
   // What is missing, and what helps. Empty if all is well.
   std::string reason;
@@ -132,7 +146,7 @@ class Replica {
 
   std::string name() const;
   // Whether name() is in the list of members, or `id_from_address` has found a name since the
-  // start.
+  // start. Always true under dns://, where each replica may become a voter.
   bool is_member() const;
   // Always the same coordinator.
   Coordinator coordinator() const;
@@ -161,7 +175,11 @@ class Replica {
   // this stop takes data or the majority away from the cluster. The replica has stopped in any
   // case.
   //
-  // If all members stop together, the result does not say whether the data survives:
+  // Under dns://, a voter asks for a successor at once, and stops when that one has the state. It
+  // waits for `limit` if no replica stays, and then returns kUnavailable. Keep `limit` below the
+  // platform's grace.
+  //
+  // If all listed members stop together, the result does not say whether the data survives:
   // - In memory it can be OK, because no member is left that could wait. All keys are lost, and the
   //   log warns of that.
   // - With disks, some get kUnavailable, because they take the majority away. All stored data

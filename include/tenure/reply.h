@@ -397,6 +397,7 @@ struct MemberStatus {
   bool reachable = false;
   Index applied = 0;
   StorageStatus storage = {};
+  std::string place = {};  // under dns://, as the leader knows it: its zone, or an id of its host
 };
 struct ClusterStatus {
   ClusterId cluster;  // empty: the member is in no cluster yet
@@ -442,6 +443,10 @@ struct ClusterStatus {
   // MemberOptions::machine_version_hold of `answered_by`. A leader gives the lowest that it knows
   // of any member. 0: none.
   std::uint32_t machine_version_hold = 0;
+  // Only from a leader under dns://: the voters that it keeps, and the running replicas that could
+  // still become one.
+  std::uint32_t voters_wanted = 0;
+  std::uint32_t volunteers = 0;
 };
 
 // Why the member that gave `status` could not get a lock granted then. Empty if it could.

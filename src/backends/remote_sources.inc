@@ -6,6 +6,7 @@
 #include "remote/known_cluster.cc"
 #include "remote/link_errors.cc"
 #include "remote/member_connection.cc"
+#include "remote/name_search.cc"
 #include "remote/read_window.cc"
 #include "remote/refusal_rules.cc"
 #include "remote/remote.cc"

@@ -46,7 +46,7 @@ tenure_program(tenure
     commands/break.cc commands/connection.cc commands/elect.cc commands/inspect.cc commands/key_store.cc commands/leased_run.cc
     commands/lock.cc main.cc commands/member.cc commands/once.cc commands/quota.cc serve/serve.cc commands/status.cc
     commands/history.cc commands/history_cursor.cc commands/watch.cc commands/limit.cc commands/form_order.cc commands/init.cc commands/inspect_groups.cc
-    commands/value.cc commands/wait_notice.cc commands/work.cc supervisor/partition_runner.cc
+    commands/replicas.cc commands/value.cc commands/wait_notice.cc commands/work.cc supervisor/partition_runner.cc
   DEPS tenure_cli_flags tenure::all absl::synchronization nlohmann_json::nlohmann_json
   INSTALL)
 tenure_program_code(tenure_program)

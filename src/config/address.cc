@@ -2,8 +2,11 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "base/host_port.h"
+#include "base/text.h"
 
 namespace tenure::config {
 
@@ -20,6 +23,17 @@ bool IsOtherStore(absl::string_view address) {
   const absl::string_view scheme = address.substr(0, end);
   return !scheme.empty() && absl::StartsWith(address.substr(scheme.size()), "://") &&
          scheme != "tenure" && scheme != "dns" && scheme != "unix";
+}
+
+std::optional<std::string> NameOfReplicas(absl::string_view uri) {
+  if (!absl::ConsumePrefix(&uri, "dns://") || absl::StartsWith(uri, "/")) return std::nullopt;
+  return std::string(absl::StripSuffix(uri.substr(0, uri.find('?')), "/"));
+}
+
+absl::Status CheckNameOfReplicas(absl::string_view name) {
+  if (HostPort(name).IsAddress()) return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrCat(
+      "'dns://", Shown(name), "' is not one name with a port: write it as dns://shop-peers:7400"));
 }
 
 std::vector<std::string> SplitEndpoints(absl::string_view list) {

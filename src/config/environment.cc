@@ -18,6 +18,7 @@
 #include "base/cluster_list.h"
 #include "base/text.h"
 #include "base/tls_settings.h"
+#include "config/address.h"
 #include "config/edit_distance.h"
 #include "config/settings.h"
 
@@ -155,7 +156,7 @@ std::vector<std::string> WarningsOfReplicaVariables(absl::string_view cluster, b
     if (value != nullptr && *value != '\0')
       warnings.push_back(absl::StrCat("ignores the variable ", variable, ": ", why));
   };
-  if (!ParseClusterList(cluster).ok())
+  if (!ParseClusterList(cluster).ok() && !NameOfReplicas(cluster).has_value())
     warn_of("TENURE_DATA", "only a member stores data. List the members in TENURE_CLUSTER");
   warn_of("TENURE_CONFIG", "only `tenure` reads that file. Set a variable for each setting");
   warn_of("TENURE_LEAVE_TIMEOUT", "only `tenure serve` reads it. Pass a limit to Shutdown");

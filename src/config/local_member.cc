@@ -3,6 +3,7 @@
 #include <ifaddrs.h>
 #include <net/if.h>
 #include <netdb.h>
+#include <netinet/in.h>
 #include <sys/socket.h>
 
 #include <algorithm>
@@ -40,18 +41,48 @@ bool IsOfAnInterface(const addrinfo& address) {
   return found;
 }
 
-// Connecting a UDP socket sends nothing (udp(7)). It chooses the source, which is the destination
-// itself if that is this host's (RFC 6724, section 5, rule 1). bind(2) would take any address under
-// ip_nonlocal_bind.
-bool IsOfThisHost(const addrinfo& to) {
-  const std::string host = NumericHost(to.ai_addr, to.ai_addrlen);
-  if (host.starts_with("127.") || IsOfAnInterface(to)) return true;
+// Connecting a UDP socket sends nothing (udp(7)), but chooses the source. Empty without a route.
+std::string SourceFor(const addrinfo& to) {
   const Descriptor probe(AboveStandardStreams(socket(to.ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0)));
   sockaddr_storage storage = {};
   auto* const from = reinterpret_cast<sockaddr*>(&storage);
   socklen_t bytes = sizeof(storage);
-  return connect(probe.get(), to.ai_addr, to.ai_addrlen) == 0 &&
-         getsockname(probe.get(), from, &bytes) == 0 && NumericHost(from, bytes) == host;
+  const bool has_route = connect(probe.get(), to.ai_addr, to.ai_addrlen) == 0 &&
+                         getsockname(probe.get(), from, &bytes) == 0;
+  return has_route ? NumericHost(from, bytes) : "";
+}
+
+// The source is the destination itself if that is this host's (RFC 6724, section 5, rule 1).
+// bind(2) would take any address under ip_nonlocal_bind.
+bool IsOfThisHost(const addrinfo& to) {
+  const std::string host = NumericHost(to.ai_addr, to.ai_addrlen);
+  return host.starts_with("127.") || IsOfAnInterface(to) || SourceFor(to) == host;
+}
+
+// No host has a route of its own for these addresses of documentation (RFC 5737, RFC 3849).
+void AppendSourcesOfDefaultRoutes(std::vector<std::string>& hosts) {
+  for (const char* const far : {"203.0.113.1", "2001:db8::1"}) {
+    addrinfo hints = {};
+    hints.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV;
+    hints.ai_socktype = SOCK_DGRAM;
+    addrinfo* found = nullptr;
+    if (getaddrinfo(far, "9", &hints, &found) != 0) continue;
+    hosts.push_back(SourceFor(*found));
+    freeaddrinfo(found);
+  }
+}
+
+void AppendAddressesOfInterfaces(std::vector<std::string>& hosts) {
+  ifaddrs* all = nullptr;
+  if (getifaddrs(&all) != 0) return;
+  for (const ifaddrs* each = all; each != nullptr; each = each->ifa_next) {
+    if (each->ifa_addr == nullptr || (each->ifa_flags & (IFF_UP | IFF_LOOPBACK)) != IFF_UP)
+      continue;
+    const int family = each->ifa_addr->sa_family;
+    if (family == AF_INET) hosts.push_back(NumericHost(each->ifa_addr, sizeof(sockaddr_in)));
+    if (family == AF_INET6) hosts.push_back(NumericHost(each->ifa_addr, sizeof(sockaddr_in6)));
+  }
+  freeifaddrs(all);
 }
 
 enum class Place : std::uint8_t { kHere, kElsewhere, kUnresolved };
@@ -98,6 +129,17 @@ std::vector<Peer> LocalMembers(std::vector<Peer> members, const std::string& nam
   std::erase_if(members,
                 [&name](const Peer& each) { return each.name == name || !IsOfThisHost(each); });
   return members;
+}
+
+std::optional<std::string> OwnIpAddress() {
+  std::vector<std::string> hosts;
+  AppendSourcesOfDefaultRoutes(hosts);
+  AppendAddressesOfInterfaces(hosts);
+  for (const std::string& host : hosts) {
+    const bool is_link_local = host.starts_with("169.254.") || host.starts_with("fe80:");
+    if (!host.empty() && !is_link_local) return host.contains(':') ? "[" + host + "]" : host;
+  }
+  return std::nullopt;
 }
 
 absl::StatusOr<NameByAddress> FindNameByAddress(const std::vector<Peer>& members,

@@ -2,6 +2,7 @@
 #ifndef TENURE_CONFIG_LOCAL_MEMBER_H_
 #define TENURE_CONFIG_LOCAL_MEMBER_H_
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -24,6 +25,10 @@ struct NameByAddress {
 // kInvalidArgument: several addresses match.
 absl::StatusOr<NameByAddress> FindNameByAddress(const std::vector<Peer>& members,
                                                 absl::Duration patience = absl::Seconds(5));
+
+// The address at which other hosts probably reach this one, as "10.0.0.1" or "[fd00::1]": the
+// source of the default route, or else the first address of an interface. It asks no name server.
+std::optional<std::string> OwnIpAddress();
 
 }  // namespace tenure::config
 

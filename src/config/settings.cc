@@ -203,18 +203,30 @@ std::vector<Setting> MemberSettings(ReplicaOptions& options) {
 
 std::vector<Setting> ReplicaSettings(ReplicaOptions& options) {
   const std::vector<Setting> table = ClientSettings(options.client);
-  return {{.name = "session-ttl",
-           .field = DurationField(options.client.coordinator.session.ttl, absl::Seconds(1)),
-           .help = "The lease of the coordinator's implicit session"},
-          {.name = "session-grace",
-           .field = DurationField(options.client.coordinator.session.grace, absl::ZeroDuration()),
-           .help = "How long before that lease ends a leader or a job is told to stop. At most a "
-                   "quarter of the lease counts"},
-          {.name = "session-file",
-           .field = PathField(options.session_file, "FILE"),
-           .help = "Where the replica records its sessions, so that its restart can end them"},
-          Named("cluster-id", table),
-          Named("bearer-token-file", table)};
+  return {
+      {.name = "session-ttl",
+       .field = DurationField(options.client.coordinator.session.ttl, absl::Seconds(1)),
+       .help = "The lease of the coordinator's implicit session"},
+      {.name = "session-grace",
+       .field = DurationField(options.client.coordinator.session.grace, absl::ZeroDuration()),
+       .help = "How long before that lease ends a leader or a job is told to stop. At most a "
+               "quarter of the lease counts"},
+      {.name = "session-file",
+       .field = PathField(options.session_file, "FILE"),
+       .help = "Where the replica records its sessions, so that its restart can end them"},
+      {.name = "voters",
+       .field = NumberField(options.voters, "COUNT", 3, 5),
+       .help = "Under dns://: how many voters the leader keeps, 3 or 5. The same on every replica"},
+      {.name = "zone",
+       .field = TextField(options.zone, "NAME"),
+       .help =
+           "Under dns://: the leader spreads the voters over zones. By default each host is one"},
+      {.name = "address",
+       .field = TextField(options.address, "ADDR"),
+       .help = "Under dns://: where other replicas reach this one. By default the source of the "
+               "default route, with the name's port"},
+      Named("cluster-id", table),
+      Named("bearer-token-file", table)};
 }
 
 absl::Status ApplyClusterQuery(absl::string_view query, ConnectOptions& options) {

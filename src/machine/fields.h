@@ -274,7 +274,10 @@ TENURE_COMMAND(ListHolders, 75, kObserve, r.query.name, r.query.by_prefix, r.que
                r.query.after_token, r.query.limit);
 TENURE_COMMAND(ReadValues, 76, kObserve, r.name, r.by_prefix, r.after, r.limit);
 TENURE_COMMAND(ChangeMembers, 96, kOperate, r.action, r.name, r.address, r.lost, r.assert_new,
-               r.replaced, r.incarnations);
+               r.replaced, r.incarnations, r.volunteer.place, r.volunteer.uptime_ns,
+               r.volunteer.machine_version, r.volunteer.version_hold, r.volunteer.is_leaving,
+               r.volunteer.shutdown_spent_ns, r.volunteer.shutdown_left_ns, r.volunteer.is_free,
+               r.volunteer.was_reached);
 TENURE_COMMAND(ReadBackup, 97, kOperate, r.backup, r.offset);
 TENURE_FIELDS(Command, 0, r.machine_version, r.session, Fixed(r.key.high), Fixed(r.key.low),
               r.sequence, r.acknowledged_through, r.acknowledged, r.events_seen_through,
@@ -298,7 +301,7 @@ TENURE_FIELDS(LimitUse, 0, r.name, r.limit, r.counted, r.used);
 TENURE_FIELDS(StorageStatus, 0, r.medium, r.disk_bytes, r.disk_free_bytes, r.key_room_bytes,
               r.files_missing, r.hangs);
 TENURE_FIELDS(MemberStatus, 0, r.id.name, Fixed(r.id.incarnation), r.address, r.role, r.reachable,
-              r.applied, r.storage);
+              r.applied, r.storage, r.place);
 
 // ---- Replies
 
@@ -336,7 +339,8 @@ TENURE_FIELDS(ClusterStatus, 67, Fixed(r.cluster.high), Fixed(r.cluster.low), r.
               r.sessions, r.locks, Fixed(r.state_hash), r.may_stop_one, r.message, r.members,
               r.machine_version, r.newest_machine_version, r.version, r.wire_protocol,
               r.data_format, r.limits, r.not_ready, r.waits_for_start, r.data_since_unix_ms,
-              r.recovered_unix_ms, r.restored_unix_ms, r.conditions, r.machine_version_hold);
+              r.recovered_unix_ms, r.restored_unix_ms, r.conditions, r.machine_version_hold,
+              r.voters_wanted, r.volunteers);
 TENURE_FIELDS(ElectionDescription, 68, r.name, r.leader, r.waiting, r.candidates, r.changes, r.gap,
               IfRecorded(r.broken));
 TENURE_FIELDS(ElectionList, 69, r.elections, r.more);

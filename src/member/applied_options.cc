@@ -52,6 +52,7 @@ bool RequiresTls(const MemberOptions& options, const Transport& transport) {
 
 bool FormsOnOrder(const MemberOptions& options, absl::Span<const Peer> members,
                   Transport& transport) {
+  if (options.board != nullptr) return true;  // or each replica would found a cluster of its own
   const bool in_process =
       transport.security().value_or(TransportSecurity()).in_process || IsSimulated(transport);
   const bool on_loopback = std::ranges::all_of(members, IsLoopback, &Peer::address);

@@ -65,3 +65,6 @@
 #include "upkeep/disks.cc"
 #include "upkeep/history_reporter.cc"
 #include "upkeep/state_check.cc"
+#include "volunteers/policy.cc"
+#include "volunteers/recruiter.cc"
+#include "volunteers/volunteer_state.cc"

@@ -29,6 +29,8 @@ class MemberView {
  public:
   virtual Instant Now() const = 0;  // the time of this turn
   virtual const MemberOptions& options() const = 0;
+  // Whether the member is that of a replica under dns://, whose list has only itself.
+  bool volunteers() const { return options().board != nullptr; }
   virtual const MemberId& self() const = 0;
   virtual const std::string& address() const = 0;  // this member's own, from its static list
   virtual const LifeCycle& life() const = 0;
@@ -78,8 +80,14 @@ class MemberView {
   virtual const PeerTable& peers() const = 0;
   // Null unless the member is free.
   virtual const Formation* formation() const { return nullptr; }
-  // The names and addresses of the members that operators are adding.
+  // Why a free member is in no cluster, given the reasons of its formation().
+  virtual std::vector<Condition> WhyFree(std::vector<Condition> of_formation) const {
+    return of_formation;
+  }
+  // The names and addresses of the members that operators or the policy are adding.
   virtual std::vector<Peer> ToBeAdded() const = 0;
+  // Those of the volunteers that this leader has not reached yet.
+  virtual std::vector<Peer> ToBeGreeted() const { return {}; }
   virtual ClusterStatus Status() const = 0;
 
   // `fields` must have an "event" that docs/reference/logs.md lists.

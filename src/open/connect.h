@@ -13,8 +13,11 @@ namespace tenure {
 // Connects to a cluster of Tenure's members.
 absl::StatusOr<Coordinator> ConnectTo(ClusterUri cluster);
 
-// Opens "memory:", a tenure:// URI or the URI of another store. The URI's settings override those
-// of `client`. The errors are those of tenure::Open.
+// The same for a dns:// URI. Call backends::UseName next.
+absl::StatusOr<Coordinator> ConnectToName(absl::string_view uri, ConnectOptions client);
+
+// Opens "memory:", a tenure:// or dns:// URI or the URI of another store. The URI's settings
+// override those of `client`. The errors are those of tenure::Open.
 absl::StatusOr<Coordinator> OpenUri(absl::string_view uri, ConnectOptions client);
 
 }  // namespace tenure

@@ -1,4 +1,5 @@
 // tenure::Open. It uses the optional parts that were built and linked.
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -10,6 +11,7 @@
 #include "absl/strings/strip.h"
 #include "config/address.h"
 #include "open/connect.h"
+#include "open/dns_lookup.h"
 #include "open/grpc_parts.h"
 #include "open/schemes.h"
 #include "open/uri.h"
@@ -31,6 +33,15 @@ absl::StatusOr<Coordinator> ConnectTo(ClusterUri cluster) {
   return MissingTransport(cluster.options.transport);
 }
 
+absl::StatusOr<Coordinator> ConnectToName(absl::string_view uri, ConnectOptions client) {
+  const absl::Status valid = config::CheckNameOfReplicas(config::NameOfReplicas(uri).value_or(""));
+  if (!valid.ok()) return valid;
+  absl::StatusOr<ClusterUri> cluster =
+      ParseClusterUri(absl::StripPrefix(uri, "dns://"), std::move(client));
+  if (!cluster.ok()) return cluster.status();
+  return ConnectTo(*std::move(cluster));
+}
+
 absl::StatusOr<Coordinator> OpenUri(absl::string_view uri, ConnectOptions client) {
   if (uri == "memory:") return OpenLocal(std::move(client.coordinator));
   if (absl::Status plain = config::RefusePassword(uri); !plain.ok()) return plain;
@@ -38,6 +49,13 @@ absl::StatusOr<Coordinator> OpenUri(absl::string_view uri, ConnectOptions client
     absl::StatusOr<ClusterUri> cluster = ParseClusterUri(uri, std::move(client));
     if (!cluster.ok()) return cluster.status();
     return ConnectTo(*std::move(cluster));
+  }
+  if (const std::optional<std::string> name = config::NameOfReplicas(uri)) {
+    absl::StatusOr<Coordinator> opened = ConnectToName(uri, std::move(client));
+    if (!opened.ok()) return opened;
+    Backend& backend = *opened->backend();
+    backends::UseName(backend, {LookUpInDns(backend.loop(), *name)});
+    return opened;
   }
   if (const Scheme* const scheme = SchemeOf(uri)) return scheme->open(uri, std::move(client));
   return absl::InvalidArgumentError(absl::StrCat(

@@ -1,4 +1,5 @@
 // The sources of the layer tenure_open, for CMake and for include/tenure/impl.
+#include "dns_lookup.cc"
 #include "member_supervisor.cc"
 #include "open.cc"
 #include "readiness_check.cc"
@@ -9,6 +10,7 @@
 #include "start_member.cc"
 #include "unused_data.cc"
 #include "uri.cc"
+#include "volunteering.cc"
 #include "takeover/file_content.cc"
 #include "takeover/file_journal.cc"
 #include "takeover/inherited_sessions.cc"

@@ -21,6 +21,16 @@ bool HasAllMembers(const absl::StatusOr<ClusterStatus>& status) {
          (status->may_stop_one || status->members.size() < 3);
 }
 
+// A deployment of replicas that can never vote would end the cluster. Empty if this one could.
+std::string WhyNoSuccessor(const client_internal::ReplicaBoard::Facts& facts) {
+  if (facts.member != client_internal::ReplicaBoard::Member::kFree || !facts.leader_chooses_voters)
+    return "";
+  if (!facts.why_unfit.empty()) return "cannot become a voter: " + facts.why_unfit;
+  if (facts.was_reached) return "";
+  return "waits until the leader reaches its address. If that lasts, open its port, or correct "
+         "TENURE_ADDRESS";
+}
+
 }  // namespace
 
 Readiness ReadinessCheck::Run(Subject subject, absl::Duration timeout) {
@@ -59,6 +69,7 @@ void ReadinessCheck::AskLeader() {
 }
 
 void ReadinessCheck::OnVerdict(const absl::Status& grants) {
+  if (subject_.board != nullptr) return JudgeVolunteer(grants);
   std::string why = WhyMemberIsNotReady();
   if (!grants.ok()) {
     if (why.empty()) why = absl::StrCat(subject_.name, " ", subject_.role, ": ", grants.message());
@@ -68,6 +79,36 @@ void ReadinessCheck::OnVerdict(const absl::Status& grants) {
   // The cluster may have become ready only while this check waited for it.
   if (!why.empty()) return AskMember(time_left(), &ReadinessCheck::JudgeMember);
   JudgeMember();
+}
+
+void ReadinessCheck::JudgeVolunteer(const absl::Status& grants) {
+  if (!grants.ok()) {
+    // A member without a leader knows more of the cause than the client does.
+    const bool member_knows = own_.ok() && own_->leader.empty() && !own_->message.empty();
+    return Return({.reason = member_knows ? absl::StrCat(subject_.name, ": ", own_->message)
+                                          : absl::StrCat(subject_.name, " ", subject_.role, ": ",
+                                                         grants.message())});
+  }
+  const std::shared_ptr<const Client> client = subject_.client.lock();
+  if (client == nullptr || client->has_passed)
+    return Return({.can_grant = true, .passes_probe = true});
+  if (const std::string why = WhyNoSuccessor(subject_.board->Read()); !why.empty())
+    return Return({.can_grant = true, .reason = absl::StrCat(subject_.name, " ", why)});
+  subject_.is_new ? AskOthers(&ReadinessCheck::JudgeNewVolunteer) : JudgeNewVolunteer();
+}
+
+// If it passed its probe, a rolling update would stop the next voter during the copy.
+void ReadinessCheck::JudgeNewVolunteer() {
+  if (of_others_.ok() &&
+      std::ranges::contains(of_others_->members, std::string("learner"), &MemberStatus::role)) {
+    return Return(
+        {.can_grant = true,
+         .reason = absl::StrCat(
+             subject_.name, " waits for up to a minute, because a new voter copies the state")});
+  }
+  if (const std::shared_ptr<const Client> client = subject_.client.lock())
+    client->has_passed = true;
+  Return({.can_grant = true, .passes_probe = true});
 }
 
 // A new copy may be the successor of a member, although DNS does not say so yet. If it passed its

@@ -11,6 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "protocol/replica_board.h"
 #include "tenure/coordinator.h"
 #include "tenure/loop.h"
 #include "tenure/replica.h"
@@ -27,6 +28,7 @@ class ReadinessCheck : public std::enable_shared_from_this<ReadinessCheck> {
   struct Client {
     Coordinator coordinator;
     std::atomic<bool> stopping = false;
+    mutable std::atomic<bool> has_passed = false;  // some check has passed the probe
   };
 
   struct Subject {
@@ -35,6 +37,9 @@ class ReadinessCheck : public std::enable_shared_from_this<ReadinessCheck> {
     std::string role;
     std::function<absl::StatusOr<Coordinator>()> member = {};  // null if the replica is none
     bool awaits_name = false;  // DNS may soon make the replica a member
+    // Null unless under dns://, where its member's state is no reason to fail.
+    std::shared_ptr<const client_internal::ReplicaBoard> board = nullptr;
+    bool is_new = false;  // it has started within the last minute
   };
 
   // Blocks.
@@ -51,6 +56,8 @@ class ReadinessCheck : public std::enable_shared_from_this<ReadinessCheck> {
   void Begin();
   void AskLeader();
   void OnVerdict(const absl::Status& grants);
+  void JudgeVolunteer(const absl::Status& grants);
+  void JudgeNewVolunteer();
   void JudgeWithoutName();
   void JudgeMember();
   void JudgeUnreadyMember();

@@ -1,14 +1,20 @@
 #include "open/replica_plan.h"
 
 #include <algorithm>
+#include <cstddef>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/string_view.h"
 #include "base/cluster_list.h"
+#include "base/digest.h"
+#include "base/host_port.h"
+#include "base/loopback.h"
 #include "base/text.h"
+#include "config/address.h"
 #include "config/settings.h"
 
 namespace tenure {
@@ -113,6 +119,78 @@ absl::Status PlanList(const ReplicaOptions& options, const ReplicaHost& host, Re
   return CheckNeedsNoMember(member.data, host, plan);
 }
 
+absl::Status CheckOptionsOfVolunteer(const ReplicaOptions& options) {
+  const auto refuse = [](absl::string_view why) { return absl::InvalidArgumentError(why); };
+  const MemberOptions& member = options.member;
+  if (member.assert_new || !member.form_on_order.value_or(true)) {
+    return refuse(
+        "under dns://, only `tenure init` creates a cluster: leave out the settings new and "
+        "form-on-order");
+  }
+  if (!member.tls_cert.empty() || !options.transport.tls_cert.empty() ||
+      !member.permissions.empty()) {
+    return refuse(
+        "certificates and permissions need members with fixed names: under dns://, set "
+        "TENURE_SECRET_FILE instead");
+  }
+  if (absl::StrContains(member.cluster, '?'))
+    return refuse(
+        "a replica takes no settings in dns://NAME:PORT: set a variable for each, such as "
+        "TENURE_SECRET_FILE");
+  if (options.voters != 3 && options.voters != 5)
+    return refuse("voters (TENURE_VOTERS) must be 3 or 5");
+  if (options.zone.size() > kPlaceBytesMax)
+    return refuse(absl::StrCat("zone (TENURE_ZONE) may have at most ", kPlaceBytesMax, " bytes"));
+  if (!options.address.empty() && !IsAddress(options.address)) {
+    return refuse(
+        absl::StrCat("address (TENURE_ADDRESS): '", Shown(options.address), "' is not host:port"));
+  }
+  return absl::OkStatus();
+}
+
+// The same name again means the same host at the same address, such as a restarted container.
+std::string NameOfVolunteer(const std::string& host, const std::string& address) {
+  constexpr std::size_t kHostBytesMax = 55;  // a member's name has at most 64
+  Digest digest;
+  digest.Add(host);
+  digest.Add(address);
+  return absl::StrCat(host.substr(0, kHostBytesMax), ".",
+                      absl::Hex(static_cast<std::uint32_t>(digest.value()), absl::kZeroPad8));
+}
+
+bool IsNameOfVolunteer(absl::string_view name) {
+  const std::size_t dot = name.rfind('.');
+  return dot != absl::string_view::npos && name.size() - dot == 9 &&
+         std::ranges::all_of(name.substr(dot + 1), absl::ascii_isxdigit);
+}
+
+absl::Status PlanVolunteer(const std::string& dns_name, const ReplicaOptions& options,
+                           const ReplicaHost& host, ReplicaPlan& plan) {
+  if (absl::Status valid = config::CheckNameOfReplicas(dns_name); !valid.ok()) return valid;
+  if (absl::Status valid = CheckOptionsOfVolunteer(options); !valid.ok()) return valid;
+  std::string address =
+      options.address.empty() && IsLoopback(dns_name) ? dns_name : options.address;
+  plan.listen = options.member.listen;
+  if (address.empty()) {
+    const std::optional<std::string> ip = host.OwnIpAddress();
+    if (!ip.has_value())
+      return absl::UnavailableError(
+          "this host has no address at which other replicas could reach it: set TENURE_ADDRESS");
+    const std::string port = absl::StrCat(":", HostPort(dns_name).port);
+    address = *ip + port;
+    if (plan.listen.empty()) plan.listen = port;  // DNS may show another of its addresses
+  }
+  plan.role = ReplicaPlan::Role::kVolunteer;
+  // A volume can outlast the address, as when a pod gets a new sandbox.
+  const std::string owner = host.OwnerOf(options.member.data).value_or("");
+  plan.name = IsNameOfVolunteer(owner) ? owner : NameOfVolunteer(plan.name, address);
+  plan.members = {{plan.name, address}};
+  plan.uses_members = true;
+  plan.place = options.zone.empty() ? host.BootId() : options.zone;
+  plan.description = absl::StrCat("is one of the replicas of ", dns_name, ", at ", address);
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 absl::StatusOr<ReplicaPlan> PlanReplica(const ReplicaOptions& options, const ReplicaHost& host) {
@@ -120,12 +198,15 @@ absl::StatusOr<ReplicaPlan> PlanReplica(const ReplicaOptions& options, const Rep
   // "memory:" is no default, because each replica of a misconfigured service would lead.
   if (member.cluster.empty()) {
     return absl::InvalidArgumentError(
-        "no cluster is set: set TENURE_CLUSTER to the members, as in "
+        "no cluster is set: set TENURE_CLUSTER to a name of all replicas, as in dns://peers:7400, "
+        "to the members, as in "
         "a=host:7400,b=host:7400,c=host:7400, to a URI such as tenure://host:7400 or "
         "k8s://NAMESPACE/PREFIX, or to memory: for this process alone");
   }
   ReplicaPlan plan = {.name = member.id.empty() ? host.DefaultName(member.cluster) : member.id};
-  if (IsUriOfStore(member.cluster)) {
+  if (const std::optional<std::string> name = config::NameOfReplicas(member.cluster)) {
+    if (absl::Status valid = PlanVolunteer(*name, options, host, plan); !valid.ok()) return valid;
+  } else if (IsUriOfStore(member.cluster)) {
     PlanUri(member.cluster, plan);
   } else if (absl::Status listed = PlanList(options, host, plan); !listed.ok()) {
     return listed;
@@ -151,9 +232,10 @@ absl::StatusOr<ReplicaPlan> PlanReplica(const ReplicaOptions& options, const Rep
 
 LogRecord StartRecordOf(const ReplicaPlan& plan) {
   using enum ReplicaPlan::Role;
-  const char* const role = plan.role == kMember  ? "member"
-                           : plan.role == kAlone ? "alone"
-                                                 : "client";
+  const char* const role = plan.role == kMember      ? "member"
+                           : plan.role == kVolunteer ? "volunteer"
+                           : plan.role == kAlone     ? "alone"
+                                                     : "client";
   return {.message = plan.role == kAwaitsAddress ? DescribeUnlisted(plan) : plan.description,
           .fields = {{"event", "replica_started"}, {"role", role}}};
 }

@@ -3,6 +3,7 @@
 #define TENURE_OPEN_REPLICA_PLAN_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -23,6 +24,10 @@ class ReplicaHost {
   // config::FindNameByAddress(), which waits for DNS if `data` has a member's data
   virtual absl::StatusOr<config::NameByAddress> FindName(const std::vector<Peer>& members,
                                                          const std::string& data) const = 0;
+  // config::OwnIpAddress()
+  virtual std::optional<std::string> OwnIpAddress() const = 0;
+  // The same for all containers of one host. Empty if it is not known.
+  virtual std::string BootId() const = 0;
   // NeededMemberIn()
   virtual absl::StatusOr<std::string> OwnerOf(const std::string& data) const = 0;
   // Warnings of the environment's variables, and the error of one that a member must not ignore.
@@ -40,16 +45,19 @@ struct ReplicaPlan {
     kClientOfList,   // its name is not among the members
     kAwaitsAddress,  // the same, but it runs a member once a listed address leads to this host
     kMember,
+    kVolunteer,  // under dns://
   };
 
-  bool may_run_member() const { return role == Role::kMember || role == Role::kAwaitsAddress; }
+  bool may_run_member() const { return role >= Role::kAwaitsAddress; }
 
   Role role = Role::kAlone;
   std::string name = {};
-  std::vector<Peer> members = {};  // empty for a URI
+  std::vector<Peer> members = {};  // a volunteer has only itself; empty for another URI
   bool uses_members = false;       // and not memory: or another store
   std::string description = {};    // says what this replica is, and why
   std::vector<LogRecord> warnings = {};
+  std::string listen = {};  // of a volunteer
+  std::string place = {};   // of a volunteer
 };
 
 // `options` has the settings of the environment already. An error says what to correct.

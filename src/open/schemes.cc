@@ -95,7 +95,7 @@ absl::Status RegisterScheme(Scheme scheme) {
   }
   Schemes& schemes = Schemes::OfProcess();
   const std::lock_guard lock(schemes.mutex);
-  if (scheme.name == "tenure" || scheme.name == "memory" ||
+  if (scheme.name == "tenure" || scheme.name == "memory" || scheme.name == "dns" ||
       std::ranges::contains(schemes.all, scheme.name, &Scheme::name))
     return absl::AlreadyExistsError(absl::StrCat("the scheme ", scheme.name, " is taken"));
   schemes.all.push_back(std::move(scheme));

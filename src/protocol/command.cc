@@ -88,6 +88,8 @@ bool IsForMember(const Operation& operation) {
 }
 
 bool IsReserved(const Operation& operation) {
+  if (const auto* const change = std::get_if<ChangeMembers>(&operation))
+    return change->action == MemberAction::kVolunteer;
   return std::holds_alternative<RenewSession>(operation) ||
          std::holds_alternative<ReleaseLock>(operation) ||
          std::holds_alternative<Downgrade>(operation) ||

@@ -4,3 +4,4 @@
 #include "refusals.cc"
 #include "conditions/kinds.cc"
 #include "conditions/texts.cc"
+#include "conditions/texts_volunteers.cc"

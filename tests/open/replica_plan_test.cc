@@ -37,6 +37,8 @@ class ReplicaPlanTest : public ::testing::Test, public ReplicaHost {
                                                  const std::string& /*data*/) const override {
     return by_address_;
   }
+  std::optional<std::string> OwnIpAddress() const override { return own_ip_; }
+  std::string BootId() const override { return "boot-1"; }
   absl::StatusOr<std::string> OwnerOf(const std::string& /*data*/) const override { return owner_; }
   std::vector<std::string> VariableWarnings(const ReplicaOptions& /*options*/) const override {
     return variable_warnings_;
@@ -50,7 +52,68 @@ class ReplicaPlanTest : public ::testing::Test, public ReplicaHost {
   absl::StatusOr<std::string> owner_ = "";
   std::vector<std::string> variable_warnings_;
   absl::Status variables_;
+  std::optional<std::string> own_ip_ = "10.0.0.5";
 };
+
+TEST_F(ReplicaPlanTest, VolunteerIsNamedAfterItsHostAndItsAddress) {
+  const ReplicaPlan plan = Plan("dns://peers:7400").value();
+  EXPECT_EQ(plan.role, Role::kVolunteer);
+  EXPECT_THAT(plan.name, ::testing::MatchesRegex("host[.][0-9a-f]{8}"));
+  EXPECT_EQ(plan.members, (std::vector<Peer>{{plan.name, "10.0.0.5:7400"}}));
+  EXPECT_EQ(plan.listen, ":7400");
+  EXPECT_EQ(plan.place, "boot-1");
+  EXPECT_EQ(Plan("dns://peers:7400/")->name, plan.name);
+
+  // Replicas that all have the same TENURE_ID still get names of their own.
+  const std::string first = Plan("dns://peers:7400", "shop")->name;
+  own_ip_ = "[fd00::6]";
+  EXPECT_NE(Plan("dns://peers:7400", "shop")->name, first);
+  EXPECT_EQ(Plan("dns://peers:7400")->members.at(0).address, "[fd00::6]:7400");
+  EXPECT_LE(Plan("dns://peers:7400", std::string(64, 'h'))->name.size(), 64u);
+}
+
+TEST_F(ReplicaPlanTest, VolunteerAtANewAddressKeepsTheNameOfItsData) {
+  const std::string name = Plan("dns://peers:7400")->name;
+  own_ip_ = "10.0.0.6";
+  owner_ = name;
+  EXPECT_EQ(Plan("dns://peers:7400")->name, name);
+  owner_ = "n1";  // a listed member, which may also run elsewhere
+  EXPECT_THAT(Plan("dns://peers:7400")->name, HasSubstr("host."));
+}
+
+TEST_F(ReplicaPlanTest, VolunteerBindsTheAddressThatItIsGiven) {
+  options_.address = "10.1.1.1:7500";
+  options_.zone = "west";
+  const ReplicaPlan plan = Plan("dns://peers:7400").value();
+  EXPECT_EQ(plan.members.at(0).address, "10.1.1.1:7500");
+  EXPECT_EQ(plan.listen, "");
+  EXPECT_EQ(plan.place, "west");
+}
+
+TEST_F(ReplicaPlanTest, WrongOptionOfAVolunteerIsNamed) {
+  const auto error_of = [this](const char* cluster) {
+    std::string message(Plan(cluster).status().message());
+    options_ = {};
+    return message;
+  };
+  for (const char* const cluster : {"dns://peers", "dns://a:1,b:1", "dns://"})
+    EXPECT_THAT(error_of(cluster), HasSubstr("dns://shop-peers:7400"));
+  EXPECT_THAT(error_of("dns://peers:1?secret_file=s"), HasSubstr("TENURE_SECRET_FILE"));
+  options_.member.assert_new = true;
+  EXPECT_THAT(error_of("dns://peers:1"), HasSubstr("tenure init"));
+  options_.member.form_on_order = false;
+  EXPECT_THAT(error_of("dns://peers:1"), HasSubstr("tenure init"));
+  options_.member.tls_cert = "member.pem";
+  EXPECT_THAT(error_of("dns://peers:1"), HasSubstr("fixed names"));
+  options_.voters = 4;
+  EXPECT_THAT(error_of("dns://peers:1"), HasSubstr("3 or 5"));
+  options_.zone = std::string(129, 'z');
+  EXPECT_THAT(error_of("dns://peers:1"), HasSubstr("TENURE_ZONE"));
+  options_.address = "10.0.0.1";
+  EXPECT_THAT(error_of("dns://peers:1"), HasSubstr("TENURE_ADDRESS"));
+  own_ip_.reset();
+  EXPECT_THAT(error_of("dns://peers:1"), HasSubstr("TENURE_ADDRESS"));
+}
 
 TEST_F(ReplicaPlanTest, ClusterAndNameGiveTheRole) {
   struct Row {

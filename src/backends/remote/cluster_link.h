@@ -13,6 +13,7 @@
 #include "backends/remote/known_cluster.h"
 #include "backends/remote/link_errors.h"
 #include "backends/remote/member_connection.h"
+#include "backends/remote/name_search.h"
 #include "backends/remote/remote_backend.h"
 #include "backends/remote/route.h"
 #include "base/threads/require_thread.h"
@@ -79,6 +80,7 @@ class ClusterLink final : private MemberConnection::Owner {
   // As in Backend.
   void SuggestLeader(const std::string& address);
   void SuggestCluster(const ClusterView& view);
+  void UseName(NameOptions options);
   // Closes the connection in use, and looks for another. Does nothing while there is no connection.
   void Reconnect(const absl::Status& why);
   // Call this when a leader has answered a request.
@@ -117,6 +119,12 @@ class ClusterLink final : private MemberConnection::Owner {
   // Call it when the client has changed its cluster. `checked` may be null.
   void EndUnchecked(const MemberConnection* checked);
 
+  // ---- For a name with many addresses
+  bool lacks_choice() const { return name_ != nullptr && !cluster_.identified(); }
+  void OnVerdict(const NameVerdict& verdict);
+  void KeepTo(const ClusterView& view);
+  std::unique_ptr<Link> NewLink(const std::string& address, LinkSink* sink);
+
   // ---- Carrying out its steps
   void Advance();
   void Take(const Route::Step& step);
@@ -134,6 +142,8 @@ class ClusterLink final : private MemberConnection::Owner {
 
   Loop* const loop_;
   const LinkFactory factory_;
+  std::unique_ptr<NameSearch> name_;  // null unless UseName() was called
+  NameOptions name_options_;
   const RemoteBackendOptions options_;
   User& user_;
   KnownCluster cluster_;

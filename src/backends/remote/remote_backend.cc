@@ -27,7 +27,7 @@ constexpr absl::Duration kParkedMax = absl::Microseconds(200);
 constexpr absl::Duration kWakingMax = absl::Milliseconds(1);
 
 // Accepts calls from any thread, and passes them to the engine in batches.
-class RemoteBackend final : public BackendWithShortcut {
+class RemoteBackend final : public BackendOfMembers {
  public:
   RemoteBackend(std::shared_ptr<Loop> loop, LinkFactory factory,
                 const RemoteBackendOptions& options)
@@ -95,6 +95,12 @@ class RemoteBackend final : public BackendWithShortcut {
 
   void UseShortcut(std::shared_ptr<Shortcut> shortcut) override {
     loop_->Post([engine = engine_, shortcut = std::move(shortcut)] { engine->Use(shortcut); });
+  }
+
+  void UseName(NameOptions options) override {
+    loop_->Post([engine = engine_, options = std::move(options)]() mutable {
+      engine->UseName(std::move(options));
+    });
   }
 
   absl::Status Trouble() override { return engine_->last_error(); }

@@ -13,9 +13,12 @@
 #include <utility>
 #include <vector>
 
+#include "absl/functional/any_invocable.h"
+#include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "protocol/shortcut.h"
 #include "tenure/backend.h"
+#include "tenure/condition.h"
 #include "tenure/link.h"
 #include "tenure/log_record.h"
 #include "tenure/loop.h"
@@ -47,17 +50,38 @@ struct RemoteBackendOptions {
 std::shared_ptr<Backend> NewRemoteBackend(std::shared_ptr<Loop> loop, LinkFactory factory,
                                           const RemoteBackendOptions& options);
 
+// For a backend whose only endpoint is a name that resolves to replicas. Each function runs on the
+// backend's Loop.
+struct NameOptions {
+  using Found = absl::AnyInvocable<void(absl::StatusOr<std::vector<std::string>>) &&>;
+  // Gives the name's addresses, at once or later. It calls nothing after its destruction.
+  using LookUp = std::function<void(Found)>;
+
+  LookUp look_up;
+  // These may be null. The first gets each view of the cluster that the client has chosen. Until
+  // then, the second gets the reason after each try.
+  std::function<void(const ClusterView&)> on_view = nullptr;
+  std::function<void(const Condition&)> on_trouble = nullptr;
+};
+
 // The base class of the backends of NewRemoteBackend.
-class BackendWithShortcut : public Backend {
+class BackendOfMembers : public Backend {
  public:
   virtual void UseShortcut(std::shared_ptr<Shortcut> shortcut) = 0;
+  virtual void UseName(NameOptions options) = 0;
 };
 
 // Lets `backend` take answers from the member of its process. `backend` must come from
 // NewRemoteBackend, and must have no session yet. Call it at most once. It is inline, because
 // StartReplica must also link in a program without this layer (tenure/impl/core.h).
 inline void UseShortcut(Backend& backend, std::shared_ptr<Shortcut> shortcut) {
-  static_cast<BackendWithShortcut&>(backend).UseShortcut(std::move(shortcut));
+  static_cast<BackendOfMembers&>(backend).UseShortcut(std::move(shortcut));
+}
+
+// Makes `backend` ask all addresses of its endpoint before it chooses a cluster. The conditions of
+// UseShortcut apply, and `backend` has had no call yet.
+inline void UseName(Backend& backend, NameOptions options) {
+  static_cast<BackendOfMembers&>(backend).UseName(std::move(options));
 }
 
 }  // namespace tenure::backends

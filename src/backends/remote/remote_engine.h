@@ -50,6 +50,7 @@ class RemoteEngine final : private ClusterLink::User,
   void Use(std::shared_ptr<Shortcut> shortcut);
   void SuggestLeader(const std::string& address) { cluster_.SuggestLeader(address); }
   void SuggestCluster(const ClusterView& view) { cluster_.SuggestCluster(view); }
+  void UseName(NameOptions options) { cluster_.UseName(std::move(options)); }
 
   // Runs `settled` once all requests with CallOptions::settles have ended and their callbacks have
   // returned. Without a connection, it waits only for the callbacks.

@@ -11,6 +11,7 @@
 #include "base/escape.h"
 #include "cli/flags/exit_status.h"
 #include "cli/io/standard_error.h"
+#include "config/address.h"
 #include "open/connect.h"
 #include "tenure/grpc/process.h"
 
@@ -64,7 +65,8 @@ absl::StatusOr<Coordinator> ConnectTo(const std::string& endpoints, CoordinatorO
   ConnectOptions client = StoredConnectOptions();
   client.coordinator = std::move(options);
   client.coordinator.log_record = WriteWarning;
-  if (SchemeOf(endpoints) != nullptr) return OpenUri(endpoints, std::move(client));
+  if (SchemeOf(endpoints) != nullptr || config::NameOfReplicas(endpoints).has_value())
+    return OpenUri(endpoints, std::move(client));
   return tenure::ConnectTo({absl::StrSplit(endpoints, ','), std::move(client)});
 }
 

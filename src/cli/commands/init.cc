@@ -6,6 +6,7 @@
 #include "cli/commands/commands.h"
 #include "cli/commands/connection.h"
 #include "cli/commands/form_order.h"
+#include "cli/commands/replicas.h"
 #include "cli/commands/wait_notice.h"
 #include "cli/io/print.h"
 #include "tenure/coordinator.h"
@@ -23,7 +24,8 @@ absl::Status Initialize(const InitFlags& flags) {
   }
   const absl::Duration passed = ReadMonotonicClocks().HolderElapsed(start);
   const absl::Duration left = std::max(flags.timeout - passed, absl::ZeroDuration());
-  absl::StatusOr<Coordinator> coordinator = ConnectTo(flags.endpoints);
+  absl::StatusOr<Coordinator> coordinator =
+      ConnectTo(EndpointsOfMembers("init", flags.endpoints, left));
   if (!coordinator.ok()) return coordinator.status();
   const WaitNotice notice(*coordinator, "init", "the cluster to form", left);
   return coordinator->InitCluster(left);

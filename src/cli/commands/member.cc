@@ -13,6 +13,7 @@
 #include "base/backoff.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/connection.h"
+#include "cli/commands/replicas.h"
 #include "cli/commands/status.h"
 #include "cli/commands/wait_notice.h"
 #include "cli/flags/exit_status.h"
@@ -127,7 +128,8 @@ int RunMember(const MemberFlags& flags) {
     Complain("member", has.message());
     return kExitUsage;
   }
-  absl::StatusOr<Coordinator> coordinator = ConnectTo(flags.endpoints);
+  absl::StatusOr<Coordinator> coordinator = ConnectTo(
+      EndpointsOfMembers("member", flags.endpoints, std::min(flags.timeout, kStatusTimeout)));
   if (!coordinator.ok()) {
     Complain("member", coordinator.status().message());
     return ExitStatusFor(coordinator.status());

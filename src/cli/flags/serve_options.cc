@@ -69,6 +69,11 @@ absl::StatusOr<std::string> EndpointOfProbe(const std::string& cluster) {
   const std::string listen = TrimmedVariable("TENURE_LISTEN");
   std::string bound = LocalAddress(listen.starts_with(':') ? "0.0.0.0" + listen : listen);
   if (!listen.empty() && bound == listen) return bound;
+  if (const std::optional<std::string> name = config::NameOfReplicas(cluster)) {
+    if (!listen.empty()) return bound;
+    const std::string address = TrimmedVariable("TENURE_ADDRESS");
+    return address.empty() ? absl::StrCat("127.0.0.1:", HostPort(*name).port) : address;
+  }
   std::vector<Peer> local =
       config::LocalMembers(ParseClusterList(cluster).value_or(std::vector<Peer>()),
                            id.empty() ? config::DefaultName(cluster) : id);
@@ -113,6 +118,12 @@ absl::Status AddNameByAddress(const std::vector<Peer>& members, config::Values& 
 
 absl::Status CheckListAndAddName(const ReplicaOptions& options, config::Values& values) {
   const MemberOptions& member = options.member;
+  if (config::NameOfReplicas(member.cluster).has_value()) {
+    return absl::InvalidArgumentError(
+        absl::StrCat(values["cluster"].source,
+                     ": dns:// is for the replicas of a service, which call StartReplica. Give "
+                     "`tenure serve` a list, such as n1=host:port,n2=host:port,n3=host:port"));
+  }
   const absl::StatusOr<std::vector<Peer>> list = ParseClusterList(member.cluster);
   if (!list.ok()) {
     return absl::InvalidArgumentError(
@@ -220,7 +231,9 @@ absl::StatusOr<std::string> EndpointsOfClusterVariable(bool probe) {
   if (probe) return EndpointOfProbe(cluster);
   // A lock on memory: would exclude no other process.
   if (cluster.empty() || cluster == "memory:") return kDefaultEndpoint;
-  if (config::IsOtherStore(cluster) || absl::StartsWith(cluster, "tenure://")) return cluster;
+  if (config::IsOtherStore(cluster) || absl::StartsWith(cluster, "tenure://") ||
+      config::NameOfReplicas(cluster).has_value())
+    return cluster;
   const absl::StatusOr<std::vector<Peer>> members = ParseClusterList(cluster);
   if (!members.ok()) {
     return absl::InvalidArgumentError(absl::StrCat("TENURE_CLUSTER: ", members.status().message()));

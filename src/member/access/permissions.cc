@@ -92,8 +92,8 @@ std::string Describe(absl::string_view command, const std::string* name) {
 }
 
 std::string Describe(const ChangeMembers& change) {
-  constexpr absl::string_view kActions[] = {"add",     "remove", "promote", "transfer",
-                                            "recover", "leave",  "pause",   "form"};
+  constexpr absl::string_view kActions[] = {"add",   "remove", "promote", "transfer", "recover",
+                                            "leave", "pause",  "form",    "volunteer"};
   const auto action = static_cast<std::size_t>(change.action);
   std::string text =
       absl::StrCat("ChangeMembers: ", action < std::size(kActions) ? kActions[action] : "unknown");

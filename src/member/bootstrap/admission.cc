@@ -114,7 +114,8 @@ std::optional<Joiner> Admission::OnHelloOfFree(const Statement& hello) {
   const bool can_follow = CanFollow(hello.says);
   const bool is_expected = can_follow && earlier != nullptr;
   const bool joins_restore = is_expected && earlier->id.incarnation == kNotJoined;
-  if (directory_.has_configuration() && !joins_restore) {
+  const bool is_volunteer = can_follow && earlier == nullptr && context_.options().volunteers;
+  if (directory_.has_configuration() && !joins_restore && !is_volunteer) {
     std::string reason = WhyNotCounted(hello, earlier);
     const bool name_taken = earlier != nullptr && context_.host().IsInContactWith(earlier->id);
     if (!name_taken && peers_.FirstWarningOf(from.name)) {

@@ -43,6 +43,9 @@ class Admission {
   void OnJoined(std::optional<raft::Entry> first);
   std::optional<Joiner> OnHello(const Statement& hello);
   void OnAccept(const MemberId& from, const BootstrapAccept& accept);
+  void ForgetUnknown() {
+    std::erase_if(invited_, [this](const MemberId& each) { return !directory_.Known(each.name); });
+  }
 
  private:
   Handshake ProbeFor(const Peer& who) const;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <variant>
@@ -49,6 +50,13 @@ void Bootstrap::OnEntered(const Entering& entering) {
                       {{"event", "cluster_entered"}, {"cluster", cluster}});
   for (const auto& [member, number] : entering.starts)
     context_.Send(member, BootstrapStart{entering.cluster, number});
+}
+
+void Bootstrap::ForgetAllBut(const std::set<std::string>& kept) {
+  directory_.WelcomeOnly(kept);
+  peers_.ForgetUnknown();
+  admission_.ForgetUnknown();
+  std::erase_if(rejections_, [this](const auto& each) { return !directory_.Known(each.first); });
 }
 
 Instant Bootstrap::deadline() const {

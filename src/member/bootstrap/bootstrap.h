@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -39,6 +40,11 @@ class Bootstrap {
   void OnOrder(std::vector<std::uint64_t> incarnations) {
     if (formation_.has_value()) formation_->OnOrder(std::move(incarnations));
   }
+  void AllowFounding(bool allowed) {
+    if (formation_.has_value()) formation_->AllowFounding(allowed);
+  }
+  // Forgets each name that the directory no longer knows, unless it is among `kept`.
+  void ForgetAllBut(const std::set<std::string>& kept);
   ClusterId NewClusterId() { return context_.NewClusterId(); }
 
   // Call these after the LifeCycle's transitions. OnJoined() follows Resume() and ChangeCluster().

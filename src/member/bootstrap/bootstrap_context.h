@@ -32,6 +32,7 @@ struct BootstrapOptions {
   bool assert_new = false;
   bool existing_cluster = false;
   bool form_on_order = false;
+  bool volunteers = false;                                       // as in MemberView
   Term floor_term = 0;                                           // for Hello
   raft::Server::Medium medium = raft::Server::Medium::kUnknown;  // of this member
   std::uint64_t seed = 0;
@@ -93,6 +94,8 @@ class BootstrapHost {
   virtual void SendBack(const Envelope& /*envelope*/) {}  // as in Transport
   // PeerDirectory::introduced() has grown, so the transport needs the new address.
   virtual void OnIntroduced() = 0;
+  // Whether this free member may follow an invitation of that cluster (rule 12).
+  virtual bool MayJoin(const ClusterId& /*cluster*/) const { return true; }
 
  protected:
   ~BootstrapHost() = default;

@@ -81,7 +81,7 @@ void Formation::OnHello(const Statement& hello) {
 
 // Only members that form a cluster together need the same list.
 bool Formation::HasOtherList(const Hello& says) const {
-  return !says.in && says.config_digest != options_.config_digest;
+  return !says.in && !options_.volunteers && says.config_digest != options_.config_digest;
 }
 
 // ---- Signs of an existing cluster (rules 7 and 10)
@@ -139,8 +139,13 @@ std::vector<std::uint64_t> Formation::HeardIncarnations() const {
   return incarnations;
 }
 
+void Formation::AllowFounding(bool allowed) {
+  may_found_ = allowed;
+  if (!allowed) order_.clear();
+}
+
 void Formation::OnOrder(std::vector<std::uint64_t> incarnations) {
-  if (incarnations == order_ || incarnations != HeardIncarnations()) return;
+  if (!may_found_ || incarnations == order_ || incarnations != HeardIncarnations()) return;
   order_ = std::move(incarnations);
   context_.host().Log(LogLevel::kInfo, "an operator orders the running members to form a cluster",
                       {{"event", "form_ordered"}});
@@ -266,7 +271,7 @@ void Formation::OnProposal(const MemberId& from, const Proposal& proposal) {
 
 void Formation::OnInvitation(const MemberId& from, const ClusterId& cluster,
                              const Invitation& invitation) {
-  if (cluster != invitation.cluster || IsOwn(cluster)) return;
+  if (cluster != invitation.cluster || IsOwn(cluster) || !context_.host().MayJoin(cluster)) return;
   Accept(from, {.proposal = cluster, .first = invitation.first, .invitation = true});
 }
 

@@ -26,6 +26,8 @@
 //    order names one incarnation of each member, and reaches any one of them. That member's
 //    proposal is ordered if it names exactly those incarnations. So the order is void if a member
 //    restarts before it accepts.
+// 12. The member of a replica under dns:// takes no order once that replica has known a cluster. It
+//    accepts only invitations of the cluster that the replica's client uses.
 #ifndef TENURE_MEMBER_BOOTSTRAP_FORMATION_H_
 #define TENURE_MEMBER_BOOTSTRAP_FORMATION_H_
 
@@ -86,6 +88,8 @@ class Formation {
   void OnRejected(const Rejection& rejection);
   // Rule 11. `incarnations` are in the order of the list.
   void OnOrder(std::vector<std::uint64_t> incarnations);
+  // Rule 12. A ban also voids an earlier order.
+  void AllowFounding(bool allowed);
   // Voids this member's proposal and its acceptance, and so any Start that is on its way.
   void Withdraw();
 
@@ -157,6 +161,7 @@ class Formation {
   std::optional<Instant> propose_at_;
   std::optional<Entering> entering_;
   std::vector<std::uint64_t> order_;
+  bool may_found_ = true;
 
   std::optional<Prober> prober_;  // keeps this member from forming a cluster (rule 7)
   ClusterId removed_from_;        // the cluster that has told this member so (rule 10)

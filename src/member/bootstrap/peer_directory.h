@@ -43,6 +43,10 @@ class PeerDirectory {
   bool Introduce(const Peer& peer);
   // Makes a name known without an address, as when an operator adds it.
   void Welcome(const std::string& name) { welcome_.insert(name); }
+  // Undoes that for all other names.
+  void WelcomeOnly(const std::set<std::string>& names) {
+    std::erase_if(welcome_, [&names](const std::string& each) { return !names.contains(each); });
+  }
 
  private:
   const BootstrapContext& context_;

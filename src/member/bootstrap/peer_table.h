@@ -44,6 +44,9 @@ class PeerTable {
   bool WasAsked(std::uint64_t question) const { return questions_.contains(question); }
   // True only once for each incarnation that was heard, so that the log warns of it once.
   bool FirstWarningOf(const std::string& name);
+  void ForgetUnknown() {
+    std::erase_if(peers_, [this](const auto& each) { return !directory_.Known(each.first); });
+  }
   std::size_t size() const { return peers_.size(); }
 
   // ---- The last Hello

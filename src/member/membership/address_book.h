@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -30,6 +31,10 @@ class AddressBook {
   // Makes `address` the last one to try. For an address that a third member reported. Returns
   // false, and changes nothing, if it is known already.
   bool AddLast(const std::string& name, const std::string& address);
+
+  void ForgetAllBut(const std::set<std::string>& names) {
+    std::erase_if(entries_, [&names](const auto& each) { return !names.contains(each.first); });
+  }
 
   bool Knows(const std::string& name, const std::string& address) const;
   // The member's preferred address and its fallbacks. The address is empty if `name` is unknown.

@@ -171,6 +171,7 @@ bool Changes::Advance(const PendingChange& change) {
     case MemberAction::kPause:
       return AdvancePause(change);
     case MemberAction::kForm:
+    case MemberAction::kVolunteer:
       break;  // Admit() has refused it
   }
   return Fail(change, "this member does not know such a change");

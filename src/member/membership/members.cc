@@ -368,6 +368,12 @@ void Members::SendLost(const MemberId& id) {
               .reason = replaced ? kReplaced : kReportedLost, .lost = true, .replaced = replaced}));
 }
 
+const std::set<std::string>& Members::ForgetFormerPeers() {
+  if (removal_.ForgetTold()) UpdatePeers();
+  book_.ForgetAllBut(peer_names_);
+  return peer_names_;
+}
+
 void Members::UpdatePeers() {
   std::set<std::string> names;
   const auto hint = [&](const std::string& name, const std::string& address) {
@@ -402,6 +408,8 @@ void Members::UpdatePeers() {
     names.insert(added.name);
     book_.AddFirst(added.name, added.address);
   }
+  for (const Peer& peer : host_.ToBeGreeted()) hint(peer.name, peer.address);
+  peer_names_ = names;
   names.erase(self().name);
   std::vector<Peer> all;
   for (const std::string& name : names) all.push_back(book_.Of(name));

@@ -121,6 +121,8 @@ class Members final : private Part {
 
   // Gives the transport the peers' names and addresses.
   void UpdatePeers();
+  // For members whose names come and go. Forgets all but the present peers, and returns those.
+  const std::set<std::string>& ForgetFormerPeers();
   bool PeersAreCurrent() const { return core().configuration_index() == peers_since_; }
 
  private:
@@ -137,6 +139,7 @@ class Members final : private Part {
   AddressBook book_;
   Removal removal_;
   std::shared_ptr<const raft::Configuration> committed_;  // the last committed configuration
+  std::set<std::string> peer_names_;  // as of the last UpdatePeers(), with this member's
   // The log index of the configuration that UpdatePeers() last gave to the transport.
   Index peers_since_ = 0;
   Index ended_ = 0;         // the last log index at the latest heartbeat

@@ -11,6 +11,8 @@ namespace {
 // How often, and for how long, a member tells a removed one of its removal.
 constexpr int kTellEveryHeartbeats = 5;
 constexpr absl::Duration kTellDepartedFor = absl::Hours(7 * 24);
+// Under dns://, its address soon belongs to another process, and its own client tells it too.
+constexpr absl::Duration kTellVolunteerFor = absl::Minutes(1);
 
 }  // namespace
 
@@ -35,7 +37,8 @@ std::vector<MemberId> Removal::OnConfiguration(const raft::Configuration* before
                     [&](const Departed& each) { return each.peer.name == server.id.name; });
       if (departed_.size() == kMembersMax) departed_.erase(departed_.begin());
       // A follower keeps it too, because it may lead later and must then report the removal.
-      departed_.push_back({{server.id.name, server.address}, Now() + kTellDepartedFor});
+      departed_.push_back({{server.id.name, server.address},
+                           Now() + (host_.volunteers() ? kTellVolunteerFor : kTellDepartedFor)});
       removed.push_back(server.id);
     }
   }
@@ -60,12 +63,14 @@ void Removal::ForgetIfLed() {
   }
 }
 
-// A leader that still sends to this member has added it again. So may a committed entry that is not
-// applied yet.
+// A leader that still sends to this member has added it again. So may a later entry of its log, or
+// a committed one that is not applied yet.
 bool Removal::IsOutside() const {
   if (!has_core() || host_.failed() || !leader().empty()) return false;
-  if (told_at_.has_value()) return true;
-  return is_removed() && host_.applied() >= core().commit_known_index();
+  const bool is_named = core().configuration().Find(self()) != nullptr;
+  if (told_at_.has_value() && !(is_named && core().configuration_index() > told_after_))
+    return true;
+  return is_removed() && !is_named && host_.applied() >= core().commit_known_index();
 }
 
 // Followers tell them too, because a leader that joined later may not know of the removal.
@@ -75,6 +80,11 @@ void Removal::TellDeparted(absl::FunctionRef<bool(const std::string&)> is_back) 
   for (const auto& [peer, tell_until] : departed_) {
     if (!Now().Reached(tell_until) && !is_back(peer.name)) Tell({peer.name, 0});
   }
+}
+
+bool Removal::ForgetTold() {
+  return std::erase_if(departed_,
+                       [this](const Departed& each) { return Now().Reached(each.tell_until); }) > 0;
 }
 
 void Removal::Tell(const MemberId& id, std::uint64_t number) {

@@ -45,7 +45,10 @@ class Removal final : private Part {
   // Whether the last committed configuration has removed this incarnation.
   bool is_removed() const { return standing_ == Standing::kRemoved; }
   // Call when a leader has confirmed this member's removal, which its own log may lack.
-  void OnTold() { told_at_ = Now(); }
+  void OnTold() {
+    told_at_ = Now();
+    told_after_ = core().configuration_index();
+  }
   void ForgetIfLed();  // called once a heartbeat
   // Whether this member was removed, and no leader has taken it back since.
   bool IsOutside() const;
@@ -55,6 +58,8 @@ class Removal final : private Part {
   const std::vector<Departed>& departed() const { return departed_; }
   // Tells them again, because they forget it if they restart without data.
   void TellDeparted(absl::FunctionRef<bool(const std::string& name)> is_back);
+  // Drops those that were told for long enough. True if there was one.
+  bool ForgetTold();
   // `number`: the question from `id` that this answers, or 0.
   void Tell(const MemberId& id, std::uint64_t number = 0);
 
@@ -65,6 +70,7 @@ class Removal final : private Part {
   PeerDirectory& directory_;
   Standing standing_ = Standing::kNeverNamed;
   std::optional<Instant> told_at_;
+  Index told_after_ = 0;  // the newest configuration of its log at that time
   std::vector<Departed> departed_;
   Instant tell_at_;
 };

@@ -51,6 +51,10 @@ class RestartCheck final : private Part {
   // `cluster` is that of the sender.
   void OnQuery(const ClusterId& cluster, const MemberId& from, const AttestationQuery& query);
   void OnAnswer(const ClusterId& cluster, const MemberId& from, const Attestation& attestation);
+  // For members whose names come and go.
+  void ForgetAllBut(const std::set<std::string>& names) {
+    std::erase_if(asked_by_, [&names](const auto& each) { return !names.contains(each.first); });
+  }
 
  private:
   // The members that have not yet returned their record of this member. The voters are those of the

@@ -95,6 +95,8 @@ void Versions::MaybePropose() {
   std::uint32_t least = LowerVersion(newest_, Hold());
   ForEachServer(core().configuration(),
                 [&](const MemberId& id) { least = std::min(least, VersionOf(id)); });
+  // After a canary's rollback, only replicas with the older program could become voters.
+  least = std::min(least, recruiter_.VersionBound().value_or(least));
   if (least <= active()) return;
   proposed_ = least;
   Publish();
@@ -108,7 +110,7 @@ void Versions::MaybePropose() {
 std::optional<Condition> Versions::HeldBack() const {
   const std::uint32_t wanted = LowerVersion(newest_, Hold());
   if (!leading() || active() == 0 || active() >= wanted) return std::nullopt;
-  std::vector<std::string> older;
+  std::vector<std::string> older = recruiter_.OlderThan(wanted);
   ForEachServer(core().configuration(), [&](const MemberId& id) {
     if (VersionOf(id) < wanted) older.push_back(id.name);
   });

@@ -14,13 +14,14 @@
 #include "machine/machine.h"
 #include "member/access/gate.h"
 #include "member/host.h"
+#include "member/volunteers/recruiter.h"
 
 namespace tenure::member {
 
 class Versions final : private Part {
  public:
-  Versions(Host* host, const Gate* gate, std::uint32_t newest)
-      : Part(host), gate_(*gate), newest_(newest) {}
+  Versions(Host* host, const Gate* gate, const Recruiter* recruiter, std::uint32_t newest)
+      : Part(host), gate_(*gate), recruiter_(*recruiter), newest_(newest) {}
 
   // The newest machine version that this program supports.
   std::uint32_t newest() const { return newest_; }
@@ -56,6 +57,7 @@ class Versions final : private Part {
   std::uint32_t VersionOf(const MemberId& id) const;
 
   const Gate& gate_;
+  const Recruiter& recruiter_;
   const std::uint32_t newest_;
   std::uint32_t proposed_ = 0;
   std::uint32_t required_ = 0;

@@ -81,6 +81,17 @@ inline constexpr MetricInfo kIsLeader = {kGauge, "tenure_is_leader", "1 if the m
 inline constexpr MetricInfo kTerm = {kGauge, "tenure_term", "The member's Raft term."};
 inline constexpr MetricInfo kMembers = {kGauge, "tenure_members",
                                         "The members of the cluster, by role."};
+inline constexpr MetricInfo kVotersWanted = {
+    kGauge, "tenure_voters_wanted", "Leader only, under dns://: the voters that it tries to keep."};
+inline constexpr MetricInfo kVolunteers = {
+    kGauge, "tenure_volunteers",
+    "Leader only, under dns://: the replicas that could still become voters."};
+inline constexpr MetricInfo kCopyTooSlow = {
+    kGauge, "tenure_copy_too_slow",
+    "Leader only, under dns://: 1 if a copy of the state would take over half of a shutdown."};
+inline constexpr MetricInfo kVoterInfo = {
+    kGauge, "tenure_voter_info",
+    "Leader only, under dns://: always 1. The labels have a voter and its place."};
 inline constexpr MetricInfo kMayStopOne = {
     kGauge, "tenure_may_stop_one",
     "Leader only: 1 if the cluster keeps its majority when one more member stops."};
@@ -153,7 +164,8 @@ inline constexpr MetricInfo kCertificateExpiry = {
 inline constexpr const MetricInfo* kQuickGauges[] = {
     &kBuildInfo,       &kClusterInfo,        &kMachineVersion, &kFailed,
     &kReady,           &kHasLeader,          &kIsLeader,       &kTerm,
-    &kMembers,         &kMayStopOne,         &kPeerUp,         &kPeerLag,
+    &kMembers,         &kVotersWanted,       &kVolunteers,     &kCopyTooSlow,
+    &kVoterInfo,       &kMayStopOne,         &kPeerUp,         &kPeerLag,
     &kCommitIndex,     &kAppliedIndex,       &kLogBytes,       &kLogMaxBytes,
     &kSnapshotBytes,   &kSyncsPending,       &kSyncAge,        &kConnections,
     &kRequestsPending, &kRequestsPendingMax, &kSessions,       &kObjects,

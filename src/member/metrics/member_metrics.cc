@@ -10,6 +10,7 @@
 #include "absl/time/time.h"
 #include "base/require.h"
 #include "member/metrics/catalog.h"
+#include "protocol/conditions/lists.h"
 
 namespace tenure::member {
 namespace {
@@ -170,6 +171,7 @@ void MemberMetrics::SetGaugesOfConsensus(const ClusterStatus& status) {
   gauges_.Set(metric::kMembers, core().configuration().learners.size(), {{"role", "learner"}});
   if (!leading()) return;
   gauges_.Set(metric::kMayStopOne, status.may_stop_one);
+  if (host_.volunteers()) SetGaugesOfVolunteers(status);
   // Voters come first. So a member that lost its data is down until it votes again.
   for (const MemberStatus& member : status.members) {
     const auto progress = core().progress(member.id);
@@ -177,6 +179,17 @@ void MemberMetrics::SetGaugesOfConsensus(const ClusterStatus& status) {
     gauges_.Set(metric::kPeerUp, member.reachable, {{"peer", member.id.name}});
     gauges_.Set(metric::kPeerLag, core().last_index() - progress->match_index,
                 {{"peer", member.id.name}});
+  }
+}
+
+void MemberMetrics::SetGaugesOfVolunteers(const ClusterStatus& status) {
+  gauges_.Set(metric::kVotersWanted, status.voters_wanted);
+  gauges_.Set(metric::kVolunteers, status.volunteers);
+  gauges_.Set(metric::kCopyTooSlow,
+              conditions::Has(status.conditions, ConditionKind::kCopyTooSlow));
+  for (const MemberStatus& member : status.members) {
+    if (member.role != "learner")
+      gauges_.Set(metric::kVoterInfo, 1, {{"peer", member.id.name}, {"place", member.place}});
   }
 }
 

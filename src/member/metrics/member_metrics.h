@@ -69,6 +69,7 @@ class MemberMetrics final : private ReadingPart {
   void FlushTallies();
   void SetGaugesOfMember(const ClusterStatus& status, const Load& load);
   void SetGaugesOfConsensus(const ClusterStatus& status);
+  void SetGaugesOfVolunteers(const ClusterStatus& status);
   void SetGaugesOfState(const ClusterStatus& status);
   void SetSlowGauges();
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -50,7 +51,7 @@ std::vector<Condition> PeerLiveness::WhyNoCluster() const {
       });
   // A member that runs answers only after its own next attempt to connect.
   if (ignored && !loop_.Now().Reached(started_ + kFirstContactTime)) return {};
-  return why;
+  return host_.WhyFree(std::move(why));
 }
 
 std::optional<Condition> PeerLiveness::WhyNoMajority() const {
@@ -72,6 +73,8 @@ std::optional<Condition> PeerLiveness::WhyNoMajority() const {
                               ? up_with_data >= std::min(majority, with_data)
                               : voters.size() - down.size() >= majority;
   if (enough_run || down.empty()) return std::nullopt;
+  if (host_.volunteers())
+    return conditions::MajorityGone(self().name, host_.address(), down, voters.size());
   if (!MayHaveLastCopy()) return conditions::NoMajority(self().name, down, voters.size());
   return conditions::MayHaveLastCopy(self().name, host_.address(), down, voters.size());
 }

@@ -80,6 +80,7 @@ ClusterStatus Reporter::Status(absl::Span<const MemberStatus> of_leader) const {
         {self(), host_.address(), "removed", true, host_.applied(), disks_.Of(self())});
   }
   Explain(status);
+  recruiter_.AddTo(status);
   return status;
 }
 
@@ -144,7 +145,11 @@ std::vector<Condition> Reporter::WhyNoLeader() const {
 }
 
 void Reporter::LogNews() {
-  trouble_log_.Advance([this] { return WhyNoLeader(); });
+  trouble_log_.Advance([this] {
+    std::vector<Condition> why = WhyNoLeader();
+    std::erase_if(why, [](const Condition& each) { return conditions::IsNotice(each.kind); });
+    return why;
+  });
   limit_warnings_.LogNew();
 }
 

@@ -23,6 +23,7 @@
 #include "member/reports/trouble_log.h"
 #include "member/upkeep/disks.h"
 #include "member/upkeep/state_check.h"
+#include "member/volunteers/recruiter.h"
 
 namespace tenure::member {
 
@@ -31,7 +32,7 @@ class Reporter final : private ReadingPart {
   Reporter(const MemberView* host, Transport* transport, const Members* members,
            const Recovery* recovery, const Versions* versions, const Gate* gate,
            const Roster* roster, const Disks* disks, const StateCheck* state_check,
-           std::uint64_t memory_bytes)
+           const Recruiter* recruiter, std::uint64_t memory_bytes)
       : ReadingPart(host),
         transport_(*transport),
         loop_(transport->loop()),
@@ -42,6 +43,7 @@ class Reporter final : private ReadingPart {
         roster_(*roster),
         disks_(*disks),
         state_check_(*state_check),
+        recruiter_(*recruiter),
         peer_liveness_(host, transport, members),
         limit_warnings_(host, memory_bytes) {}
 
@@ -101,6 +103,7 @@ class Reporter final : private ReadingPart {
   const Roster& roster_;
   const Disks& disks_;
   const StateCheck& state_check_;
+  const Recruiter& recruiter_;
   const PeerLiveness peer_liveness_;
   LinkCheck links_{&host_, &peer_liveness_, loop_.Now()};
   TroubleLog trouble_log_{&host_, &members_, &peer_liveness_};

@@ -58,7 +58,8 @@ Json Of(const HeldName& held) { return AllFields(held); }
 Json Of(const MemberStatus& member) {
   return {{"name", Of(member.id.name)},    {"address", Of(member.address)},
           {"role", Of(member.role)},       {"reachable", Of(member.reachable)},
-          {"applied", Of(member.applied)}, {"storage", AllFields(member.storage)}};
+          {"applied", Of(member.applied)}, {"storage", AllFields(member.storage)},
+          {"place", Of(member.place)}};
 }
 
 std::vector<std::string> WarningsOf(const ClusterStatus& status) {
@@ -85,6 +86,8 @@ Json Of(const ClusterStatus& status) {
           {"data_since_unix_ms", Of(status.data_since_unix_ms)},
           {"restored_unix_ms", Of(status.restored_unix_ms)},
           {"recovered_unix_ms", Of(status.recovered_unix_ms)},
+          {"voters_wanted", Of(status.voters_wanted)},
+          {"volunteers", Of(status.volunteers)},
           {"limits", Of(status.limits)},
           {"members", Of(status.members)}};
 }

@@ -60,6 +60,11 @@ constexpr KindNames kKindNames[] = {
     {ConditionKind::kAddressTaken, "address_taken", "A deployment hangs"},
     {ConditionKind::kLinkMissing, "link_missing", "A deployment hangs"},
     {ConditionKind::kSecretChanging, "secret_changing", ""},
+    {ConditionKind::kVolunteers, "volunteers", ""},
+    {ConditionKind::kVotersGone, "voters_gone", "The voters are gone"},
+    {ConditionKind::kTooFewVoters, "too_few_voters", ""},
+    {ConditionKind::kVotersSharePlace, "voters_share_place", ""},
+    {ConditionKind::kCopyTooSlow, "copy_too_slow", "A copy takes too long"},
 };
 static_assert(std::size(kKindNames) == std::to_underlying(kLastConditionKind) + 1);
 

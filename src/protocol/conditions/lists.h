@@ -27,13 +27,23 @@ inline bool Has(absl::Span<const Condition> list, ConditionKind kind) {
   return std::ranges::contains(list, kind, &Condition::kind);
 }
 
+// Empty if `condition` lacks that detail.
+inline std::string DetailOf(const Condition& condition, const std::string& name) {
+  const auto found = std::ranges::find(condition.details, name, &ConditionDetail::name);
+  return found == condition.details.end() ? "" : found->value;
+}
+
 inline bool IsSameCause(const Condition& a, const Condition& b) {
   return a.kind == b.kind && a.member == b.member && a.details == b.details;
 }
 
 // Operators alert on ClusterStatus::message, and scripts wait until it is empty. So it leaves out
 // what a deployment can cause on purpose.
-inline bool IsNotice(ConditionKind kind) { return kind == ConditionKind::kLeaderChangesOften; }
+inline bool IsNotice(ConditionKind kind) {
+  using enum ConditionKind;
+  return kind == kLeaderChangesOften || kind == kVolunteers || kind == kTooFewVoters ||
+         kind == kVotersSharePlace;
+}
 
 inline std::string MessageOf(absl::Span<const Condition> list) {
   return absl::StrJoin(list, "; ",

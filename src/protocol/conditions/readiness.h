@@ -10,6 +10,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "protocol/conditions/lists.h"
 #include "tenure/reply.h"
 
 namespace tenure {
@@ -52,7 +53,8 @@ inline bool RunsWithout(const absl::StatusOr<ClusterStatus>& of_others, const st
 // asks them, and is called only if its answer matters.
 inline MemberReadiness ReadinessOf(const ClusterStatus& own,
                                    absl::FunctionRef<bool()> runs_without) {
-  if (WhyNotFullyReady(own).empty()) return MemberReadiness::kGrants;
+  if (WhyNotFullyReady(own).empty() || conditions::Has(own.conditions, ConditionKind::kVolunteers))
+    return MemberReadiness::kGrants;
   if (WhyNotReady(own).empty()) return MemberReadiness::kLacksLink;
   if (own.waits_for_start) return MemberReadiness::kAwaitsLaterMembers;
   const bool is_removed =

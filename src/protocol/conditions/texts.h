@@ -1,4 +1,4 @@
-// Makes each Condition from its facts. texts.cc is the only place with their sentences.
+// Makes each Condition from its facts. texts.cc and texts_volunteers.cc have their sentences.
 //
 // `self` is the member that reports, and `peer` is another one. `member` can be either, or
 // kInOwnLog.
@@ -142,6 +142,21 @@ Condition TlsFiles(Text member, Text fault);
 Condition SecretChanging(Text member, std::size_t secrets, Names behind);
 Condition SecretUncounted(Text member);
 Condition OfOwnTransport(Text member, Text warning);
+
+// ---- Replicas under dns://. `name` is NAME:PORT
+
+Condition ReplicasAwaitOrder(Text self);
+Condition Volunteers(Text self, const ClusterId& cluster, Text leader_address);
+Condition VotersGone(Text self, const ClusterId& cluster);
+Condition MajorityGone(Text self, Text address, Names down, std::size_t voters);
+Condition TooFewVoters(std::size_t voters, int wanted);
+Condition VotersSharePlace(Names voters);
+Condition VolunteersUnfit(Names unreached, Names too_old);
+Condition CopyTooSlow(absl::Duration copy, absl::Duration shutdown_limit);
+Condition NameHasNoAddress(Text name, const absl::Status& why);
+Condition ReplicaFails(Text name, Text address, const absl::Status& why);
+Condition NameLeadsToNoLeader(Text name, const ClusterId& cluster);
+Condition NameLeadsToTwoClusters(Text name, const ClusterId& one, const ClusterId& other);
 
 // ---- Clients
 

@@ -43,6 +43,10 @@ class Readiness:
         return self.passes_probe
 
 
+# A voter that is collected stops without a successor. So these live until the exit, which closes them.
+_volunteers: list[Coordinator] = []
+
+
 class Coordinator:
     """From open() or start_replica(). Keep one for the life of the process. It is closed at exit."""
 
@@ -303,6 +307,7 @@ def start_replica(settings: Mapping[str, Text] = {}, *, read_environment: bool =
     """Starts one replica of a service. If its name is in the setting "cluster", this process also runs that member.
 
     The settings are those of docs/reference/configuration.md, and variables such as TENURE_CLUSTER override them.
+    Under dns://, the coordinator lives until close() or the exit.
     The member's log goes to the logger "tenure".
     """
     pairs = [_c.Setting(_c.slice_of(name), _c.slice_of(value)) for name, value in settings.items()]
@@ -314,7 +319,11 @@ def start_replica(settings: Mapping[str, Text] = {}, *, read_environment: bool =
         return _c.make(lib.tenure_coordinator_free, lib.tenure_start_replica, ctypes.byref(options))
 
     cluster = (os.environ.get("TENURE_CLUSTER", "") if read_environment else "") or settings.get("cluster", "")
-    return Coordinator(start, b"://" in _c.slice_of(cluster).read().partition(b"=")[0])
+    uri = _c.slice_of(cluster).read().partition(b"=")[0]
+    coordinator = Coordinator(start, b"://" in uri)
+    if uri.startswith(b"dns://"):
+        _volunteers.append(coordinator)
+    return coordinator
 
 
 @atexit.register

@@ -18,6 +18,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/descriptor.h"
+#include "base/in_use.h"
 #include "base/require.h"
 #include "base/sha256.h"
 #include "base/threads/close_on_fork.h"
@@ -239,11 +240,11 @@ absl::StatusOr<std::unique_ptr<Directory>> LockDirectory(const std::string& path
     const absl::Status failed = Errno("lock", name);
     CloseCloseOnFork(lock);
     if (!in_use) return failed;
-    return absl::FailedPreconditionError(
+    return WithInUse(absl::FailedPreconditionError(
         absl::StrCat(path,
                      " is in use by another process: stop that one, or give this member a "
                      "directory of its own. In a deployment, let the platform stop each old copy "
-                     "before it starts the new one"));
+                     "before it starts the new one")));
   }
   auto directory = std::make_unique<SystemDirectory>(path, lock);
   // Otherwise the member would start without data, and could form an empty cluster.

@@ -14,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/descriptor.h"
 #include "base/host_port.h"
+#include "base/in_use.h"
 #include "base/loopback.h"
 #include "base/threads/close_on_fork.h"
 
@@ -60,7 +61,9 @@ absl::Status CannotListen(const std::string& address, int error) {
   } else if (error == EACCES) {
     what = "not permitted; choose a port from 1024 up";
   }
-  return absl::UnavailableError(absl::StrCat("cannot listen on ", address, ": ", what));
+  const absl::Status status =
+      absl::UnavailableError(absl::StrCat("cannot listen on ", address, ": ", what));
+  return error == EADDRINUSE ? WithInUse(status) : status;
 }
 
 absl::StatusOr<ListeningSocket> ListeningSocket::Open(const std::string& address,

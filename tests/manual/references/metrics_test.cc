@@ -15,6 +15,7 @@
 #include "absl/strings/str_join.h"
 #include "gtest/gtest.h"
 #include "tenure/elector.h"
+#include "tenure/replica.h"
 #include "tenure/scheduled_job.h"
 #include "tenure/tenure.h"
 #include "tests/manual/references/generated_part.h"
@@ -101,10 +102,10 @@ class CatalogSink final : public MetricSink {
 
 using MetricsReferenceTest = process::TlsTest;
 
-// Some gauges need a peer, a disk, a certificate or a quota.
+// Some gauges need a peer, a disk, a certificate, a quota or a leader under dns://.
 TEST_F(MetricsReferenceTest, PageHasEachMetricWithItsLabels) {
   const auto sink = std::make_shared<CatalogSink>();
-  const for_testing::ReservedPorts ports(2);
+  const for_testing::ReservedPorts ports(3);
   std::vector<std::unique_ptr<Member>> members;
   for (const std::string id : {"n1", "n2"}) {
     MemberOptions options = {
@@ -122,6 +123,17 @@ TEST_F(MetricsReferenceTest, PageHasEachMetricWithItsLabels) {
   }
   ASSERT_OK(
       members[0]->coordinator().SetQuota({.of_names = true, .whose = "a/", .locks = 1}, kPatience));
+  Replica volunteer = StartReplica({.member = {.cluster = "dns://" + ports.address(2),
+                                               .log = [](absl::string_view) {},
+                                               .metrics = sink},
+                                    .read_environment = false})
+                          .value();
+  client_internal::StopAtOnce(volunteer);
+  const Coordinator admin = Open("tenure://" + ports.address(2)).value();
+  const ChangeMembers order = {
+      .action = MemberAction::kForm,
+      .incarnations = {admin.Status(kPatience).value().answered_by.incarnation}};
+  admin.backend()->Call({.operation = order}, {.timeout = kPatience}, [](const auto&) {});
   const absl::StatusOr<Coordinator> client = Open("memory:", {.metrics = sink});
   ASSERT_OK(client);
   const Elector elector(*client, "e");

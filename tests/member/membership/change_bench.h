@@ -23,6 +23,7 @@
 #include "member/membership/members.h"
 #include "member/membership/recovery.h"
 #include "member/replies/responder.h"
+#include "member/volunteers/recruiter.h"
 #include "tests/member/bootstrap/lone_bootstrap.h"
 
 namespace tenure::member {
@@ -254,6 +255,7 @@ class ChangeBench final : public Host, public LifeControl, private Transport, pr
   machine::Machine state_machine;
   Members members{this, this, &bootstrap_.directory(), &bootstrap_.admission(), {{"n1", "n1:1"}}};
   Changes changes{this, &members, &responder_};
+  Recruiter recruiter{this, &members, &responder_};
   Recovery recovery{this, this, &members, &changes, &responder_};
 };
 

@@ -50,7 +50,7 @@ class VersionRules : public ::testing::Test {
 
   ChangeBench n1_{"n1 n2 n3"};
   Gate gate_{&n1_, nullptr};
-  Versions versions_{&n1_, &gate_, 2};
+  Versions versions_{&n1_, &gate_, &n1_.recruiter, 2};
 };
 
 TEST_F(VersionRules, NoVersionIsProposedBeforeTheFirstEntryIsApplied) {
