@@ -26,9 +26,10 @@ endif()
 # The scenarios on the public API. Most of their time is the library's, so they are not optimised.
 add_library(tenure_sim_scenarios STATIC EXCLUDE_FROM_ALL succession/client.cc succession/judge.cc
   succession/operator.cc succession/operator_mistakes.cc succession/run.cc succession/server.cc succession/site.cc kept/run.cc
-  links/run.cc)
+  links/run.cc churn/fleet.cc churn/run.cc)
 target_include_directories(tenure_sim_scenarios PUBLIC ${PROJECT_SOURCE_DIR})
-target_link_libraries(tenure_sim_scenarios PUBLIC tenure_backup tenure_groups tenure_testing PRIVATE tenure_build_flags)
+target_link_libraries(tenure_sim_scenarios PUBLIC tenure_backup tenure_groups tenure_replica tenure_testing
+  PRIVATE tenure_build_flags)
 set_target_properties(tenure_sim_scenarios PROPERTIES CXX_EXTENSIONS OFF
   ARCHIVE_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/layers)
 tenure_test_code(tenure_sim_scenarios)
@@ -39,5 +40,5 @@ if(TARGET CLI11::CLI11)
   set_target_properties(tenure_sim PROPERTIES EXCLUDE_FROM_ALL ON)
   tenure_script_test(tenure_sim.program COMMAND bash program_test.sh $<TARGET_FILE:tenure_sim> DEPS tenure_sim)
 endif()
-tenure_test(sim_test SOURCES sim_test.cc DEPS tenure_sim_kit tenure_sim_scenarios NO_THREADS)
+tenure_test(sim_test SOURCES sim_test.cc churn/volunteers_test.cc DEPS tenure_sim_kit tenure_sim_scenarios NO_THREADS)
 set_target_properties(tenure_sim_kit PROPERTIES EXCLUDE_FROM_ALL ON)

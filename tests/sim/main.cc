@@ -14,6 +14,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/strings/str_format.h"
 #include "absl/time/time.h"
+#include "tests/sim/churn/run.h"
 #include "tests/sim/kept/run.h"
 #include "tests/sim/links/run.h"
 #include "tests/sim/run.h"
@@ -244,6 +245,12 @@ int Main(int argc, char** argv) {
           ->excludes(fresh)
           ->excludes(successions)
           ->excludes(keeping);
+  CLI::Option* const churning = app.add_flag("--churn")
+                                    ->description("Run the scenario of replicas that come and go")
+                                    ->excludes(fresh)
+                                    ->excludes(successions)
+                                    ->excludes(keeping)
+                                    ->excludes(sick_links);
   std::string check;
   app.add_option("--check", check, "Report only the violations of this check")
       ->needs(successions)
@@ -278,6 +285,10 @@ int Main(int argc, char** argv) {
   if (sick_links->count() > 0) {
     return RunScenario(one->count() > 0 ? seed : first, count == 0 ? 1 : count,
                        program + " --links", links::Run, /*prints_time_line=*/true, keep_going);
+  }
+  if (churning->count() > 0) {
+    return RunScenario(one->count() > 0 ? seed : first, count == 0 ? 1 : count,
+                       program + " --churn", churn::Run, /*prints_time_line=*/true, keep_going);
   }
   if (one->count() > 0) return Replay(seed, program, verbose);
   Total total;

@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "tests/sim/byte_disk.h"
+#include "tests/sim/churn/run.h"
 #include "tests/sim/kept/run.h"
 #include "tests/sim/links/run.h"
 #include "tests/sim/run.h"
@@ -168,6 +169,13 @@ TEST(KeptTest, KeepersKeepEveryRule) {
   }
   for (const char* const path : {"reuse", "hint", "hint lost"})
     EXPECT_TRUE(marks.visits().contains(path)) << path;
+}
+
+TEST(ChurnTest, DeploymentsAndSingleFaultsLoseNothing) {
+  for (std::uint64_t seed = 1; seed <= (testing::kSanitized ? 1 : 3); ++seed) {
+    ASSERT_EQ(churn::Run(seed).violation, "")
+        << "build/release/bin/tenure_sim --churn --seed=" << seed;
+  }
 }
 
 TEST(LinksTest, ClientsWithAWayToTheLeaderKeepTheirLocksAndStayReady) {
