@@ -100,6 +100,15 @@ groups:
           description: "Check its disk, its processor and its network."
           runbook_url: docs/operate/runbook.md#the-cluster-is-slow
 
+      - alert: TenureCopyTooSlow
+        expr: max by (job) (tenure_copy_too_slow) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A deployment of {{ $labels.job }} can lose its state"
+          description: "A new voter needs over half of a shutdown to copy the state. Allow more time, or store less."
+          runbook_url: docs/operate/runbook.md#a-copy-takes-too-long
+
       - alert: TenureSeveralClusters
         expr: count by (job) (count by (job, cluster_id) (tenure_cluster_info)) > 1
         for: 2m

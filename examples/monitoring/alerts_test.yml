@@ -196,6 +196,20 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'tenure_copy_too_slow{job="tenure",instance="a",member="n1"}', values: '0 1x9'}
+    alert_rule_test:
+      - {alertname: TenureCopyTooSlow, eval_time: 5m}
+      - alertname: TenureCopyTooSlow
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: tenure}
+            exp_annotations:
+              summary: "A deployment of tenure can lose its state"
+              description: "A new voter needs over half of a shutdown to copy the state. Allow more time, or store less."
+              runbook_url: docs/operate/runbook.md#a-copy-takes-too-long
+
+  - interval: 1m
+    input_series:
       - {series: 'tenure_cluster_info{job="tenure",instance="a",member="n1",cluster_id="x"}', values: '1x5'}
       - {series: 'tenure_cluster_info{job="tenure",instance="b",member="n2",cluster_id="x"}', values: '1x5'}
       - {series: 'tenure_cluster_info{job="tenure",instance="c",member="n3",cluster_id="y"}', values: '_ _ _ 1 1 1'}

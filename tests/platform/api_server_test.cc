@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "gmock/gmock.h"
@@ -124,11 +125,14 @@ TEST_F(ApiServerTest, AcceptsAllVariantsRunsNoInitAndEvictsOneMemberAtATime) {
       kubectl create namespace shop
       kubectl label namespace other shop pod-security.kubernetes.io/{enforce,warn}=restricted)");
   for (const char* variant :
-       {"serve", "serve-disks", "serve-rules", "embedded", "embedded-disks"}) {
+       {"serve", "serve-disks", "serve-rules", "embedded", "embedded-disks", "deployment"}) {
     ExpectAccepted(variant);
     EXPECT_THAT(server_->Must(absl::StrCat("kubectl kustomize examples/kubernetes/", variant)),
                 ::testing::Not(::testing::ContainsRegex("[ -]init")));
   }
+  server_->Must(
+      absl::StrCat(absl::StripAsciiWhitespace(manual::Block("kubernetes_deploy_volunteers")),
+                   " --dry-run=server"));
   const std::string container = "/spec/template/spec/containers/0";
   ExpectRefused(container + "/readinesProbe", Json::object(), "unknown field");
   ExpectRefused(container + "/securityContext/allowPrivilegeEscalation", true, "restricted");
