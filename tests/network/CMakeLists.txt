@@ -10,6 +10,8 @@ tenure_test(thread_limit_test SOURCES thread_limit_test.cc
 if(TENURE_BUILD_GRPC AND TENURE_BUILD_SQLITE AND NOT TENURE_SANITIZE)
   tenure_script_test(network_scripts.dns COMMAND python3 -B dns_test.py ${PROJECT_BINARY_DIR}/bin
     DEPS tenure_program PROCESS SLOW)
+  tenure_script_test(network_scripts.volunteers COMMAND python3 -B volunteers_test.py ${PROJECT_BINARY_DIR}/bin
+    DEPS tenure_program replica_program PROCESS SLOW TIMEOUT 1200)
 endif()
 if(TENURE_BUILD_GRPC AND TARGET tenure::c AND NOT TENURE_SANITIZE)
   tenure_script_test(network_scripts.outage COMMAND python3 -B outage_test.py ${PROJECT_BINARY_DIR}/bin

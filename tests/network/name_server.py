@@ -6,7 +6,7 @@ import threading
 
 NOERROR, SERVFAIL, NXDOMAIN, REFUSED = 0, 2, 3, 5
 SILENT = -1
-_TYPE_A = 1
+_TYPES = {1: socket.AF_INET, 28: socket.AF_INET6}  # A and AAAA
 _HEADER_BYTES = 12
 _RECURSIVE_RESPONSE = 0x8180
 _NAME_OF_QUESTION = 0xc000 | _HEADER_BYTES
@@ -14,11 +14,11 @@ _NAME_OF_QUESTION = 0xc000 | _HEADER_BYTES
 
 class NameServer:
     def __init__(self, ip='127.0.0.1'):
-        self.addresses = {}
+        self.addresses = {}  # by name: one IP address, or a list
         self.cached = {}  # by the asker's IP address: the addresses that its cache still has
         self.fault = None
         self.given = collections.Counter()  # how often each IP address was in an answer
-        self._socket = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+        self._socket = socket.socket(socket.AF_INET6 if ':' in ip else socket.AF_INET, socket.SOCK_DGRAM)
         self._socket.bind((ip, 53))
         threading.Thread(target=self._serve, daemon=True).start()
 
@@ -37,9 +37,12 @@ class NameServer:
         kind, = struct.unpack_from('!H', query, at + 1)
         address = {**self.addresses, **self.cached.get(asker, {})}.get('.'.join(labels))
         code = fault or (NOERROR if address else NXDOMAIN)
-        record = b''
-        if code == NOERROR and kind == _TYPE_A:
-            record = struct.pack('!HHHIH', _NAME_OF_QUESTION, _TYPE_A, 1, 0, 4) + socket.inet_aton(address)
-            self.given[address] += 1
-        header = query[:2] + struct.pack('!5H', _RECURSIVE_RESPONSE | code, 1, bool(record), 0, 0)
-        return header + query[_HEADER_BYTES:at + 5] + record
+        records = []
+        for each in [address] if isinstance(address, str) else address or []:
+            family = socket.AF_INET6 if ':' in each else socket.AF_INET
+            if code == NOERROR and _TYPES.get(kind) == family:
+                packed = socket.inet_pton(family, each)
+                records.append(struct.pack('!HHHIH', _NAME_OF_QUESTION, kind, 1, 0, len(packed)) + packed)
+                self.given[each] += 1
+        header = query[:2] + struct.pack('!5H', _RECURSIVE_RESPONSE | code, 1, len(records), 0, 0)
+        return header + query[_HEADER_BYTES:at + 5] + b''.join(records)

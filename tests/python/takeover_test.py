@@ -1,13 +1,16 @@
 """A copy that crashes or hangs is replaced, and an elector starts and stops existing work."""
 import asyncio
 import concurrent.futures
+import gc
 import logging
 import os
 import queue
+import socket
 import sys
 import threading
 import unittest
 import unittest.mock
+import weakref
 
 import tenure
 from fixtures import OnCluster, OnMemory
@@ -17,6 +20,16 @@ HOUR = 3600
 LIMIT = 0.05
 
 logging.getLogger('tenure').setLevel(logging.ERROR)  # each limit that passes is a warning
+
+
+class Volunteer(unittest.TestCase):
+    def test_replica_outlives_its_variable_so_that_the_exit_can_wait_for_a_successor(self):
+        with socket.create_server(('127.0.0.1', 0)) as taken:
+            settings = {'cluster': f'dns://127.0.0.1:{taken.getsockname()[1]}'}
+            replica = weakref.ref(tenure.start_replica(settings, read_environment=False))
+            gc.collect()
+            self.assertIsNotNone(replica())
+            replica().close()
 
 
 class SessionFile(OnCluster):
