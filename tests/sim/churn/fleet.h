@@ -51,6 +51,8 @@ class Fleet {
   // `service` begins each name.
   Fleet(for_testing::World* world, std::string service, int voters)
       : world_(*world), service_(std::move(service)), voters_(voters) {}
+  Fleet(const Fleet&) = delete;
+  Fleet& operator=(const Fleet&) = delete;
   ~Fleet();
 
   // What DNS answers. By default: the running pods.
