@@ -112,7 +112,7 @@ struct Scheme {
 // Lets Open and StartReplica take the scheme, for the rest of the process. Link tenure::all or
 // tenure::replica. Thread-safe.
 //   kInvalidArgument  The name is not lower-case letters and digits, or `open` is null
-//   kAlreadyExists    The name is taken. Tenure has "tenure", "memory", "etcd" and "k8s"
+//   kAlreadyExists    The name is taken. Tenure has "tenure", "dns", "memory", "etcd" and "k8s"
 absl::Status RegisterScheme(Scheme scheme);
 // The scheme of `uri`, which lives as long as the process. Null for Tenure's own clusters, and for
 // unknown schemes. Thread-safe.

@@ -109,9 +109,9 @@ struct Readiness {
   // - True while this replica's member waits for members that the platform starts only after this
   //   one is ready (ClusterStatus::waits_for_start).
   // - False while this replica's member belongs to the cluster, but is catching up, has failed, or
-  //   has no link with a running voter yet. So a rolling update does not go on too early. Under
-  //   dns://, it is false only before its first pass, while the leader cannot make it a voter, or
-  //   for up to a minute while a new voter copies the state.
+  //   has no link with a running voter yet. So a rolling update does not go on too early.
+  // Under dns://, it differs only until its first pass. It is then false while the leader could not
+  // make this replica a voter, and for up to a minute while a new voter copies the state.
   bool passes_probe = false;
   // What is missing, and what helps. Empty if all is well.
   std::string reason;
