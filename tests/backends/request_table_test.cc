@@ -112,7 +112,7 @@ class StageScene : private TableScene {
     switch (event) {
       case kStart:
       case kStartWithoutRoute:
-        // A request that the table has already must break an assertion, whoever owns it.
+        // A second start must break an assertion. So this also passes a started request.
         return table.Start(owned_ != nullptr ? std::move(owned_) : RequestPtr(&close_),
                            event == kStart ? Reach::kLeader : Reach::kMember, Now);
       case kConnected:

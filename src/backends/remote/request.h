@@ -43,8 +43,8 @@ struct Traits {
   bool insist = false;            // CallOptions::insist, or reserved
   bool settles = false;           // CallOptions::settles
 
-  std::uint8_t reply_kind =
-      0;  // of a read, below kReplyKinds; replies of a kind have similar lengths
+  // Of a read, and below kReplyKinds. Replies of one kind have similar lengths.
+  std::uint8_t reply_kind = 0;
 
   bool needs_leader() const { return kind != RequestKind::kStatus && kind != RequestKind::kMember; }
 };
