@@ -7,28 +7,15 @@
 #include <set>
 #include <string>
 
-#include "absl/strings/str_cat.h"
 #include "tenure/mutex.h"
 #include "tenure/testing/world.h"
-#include "tests/sim/scenario_outcome.h"
+#include "tests/sim/scenario_log.h"
 
 namespace tenure::sim::kept {
 
-class Judge {
+class Judge : public ScenarioLog {
  public:
-  explicit Judge(const for_testing::World& world) : world_(world) {}
-
-  template <typename... Parts>
-  void Note(const Parts&... parts) {
-    if (outcome.violation.empty())
-      outcome.time_line.push_back(absl::StrCat(absl::FormatDuration(world_.now()), " ", parts...));
-  }
-  template <typename... Parts>
-  void Expect(bool holds, const Parts&... otherwise) {
-    if (holds || !outcome.violation.empty()) return;
-    Note(otherwise...);
-    outcome.violation = outcome.time_line.back();
-  }
+  explicit Judge(const for_testing::World& world) : ScenarioLog(&world), world_(world) {}
 
   // A caller has got `guard`, which stays in place until OnEnd. Its process has run without a pause
   // for `awake`. Returns true if the grant was used before.
@@ -37,7 +24,7 @@ class Judge {
     const auto [grant, fresh] = grants_.try_emplace(token, Grant{world_.now()});
     Lock& lock = locks_[guard.name()];
     Note(fresh ? "granted " : "reused ", guard.name(), ", token ", token);
-    outcome.marks.Visit(fresh ? "grant" : "reuse");
+    Count(fresh ? "grant" : "reuse");
     Expect(fresh || grant->second.kept, "the token of a guard that was not kept is used again");
     grant->second.kept = false;
     const absl::Duration age = world_.now() - grant->second.since;
@@ -59,8 +46,6 @@ class Judge {
   void OnBreak(Revision token) { broken_.insert(token); }
   bool IsBroken(Revision token) const { return broken_.contains(token); }
   Revision LastToken(const std::string& name) { return locks_[name].highest; }
-
-  ScenarioOutcome outcome;
 
  private:
   struct Grant {

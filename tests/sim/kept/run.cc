@@ -46,8 +46,7 @@ class Scene {
     world_.RunFor(Seconds(1));
     const absl::StatusOr<LockList> left = clients_[0].coordinator.ListLocks();
     judge_.Expect(left.ok() && left->locks.empty(), "a lock outlives its KeptLocks");
-    judge_.outcome.trace_hash = world_.trace_hash();
-    return std::move(judge_.outcome);
+    return judge_.Outcome();
   }
 
  private:
@@ -71,10 +70,6 @@ class Scene {
   std::string AnyName(const Client& owner) {
     return absl::StrCat(owner.node->name(), "/", world_.RandomBelow(3));
   }
-  void Visit(const char* path) {
-    judge_.Note(path);
-    judge_.outcome.marks.Visit(path);
-  }
 
   static void StartMember(Server& server, bool first) {
     server.member = *server.node->StartMember({.id = server.node->name(),
@@ -93,7 +88,7 @@ class Scene {
     return find() == servers_.end() ? servers_[0] : *find();
   }
   void RestartLeader() {
-    Visit("leader killed");
+    judge_.Visit("leader killed");
     Server& leader = Leader();
     leader.node->Kill();
     leader.leadership = {};
@@ -109,7 +104,7 @@ class Scene {
     const auto backend = std::make_shared<HintLoser>(
         client.node->Open("tenure://n1:1,n2:1,n3:1")->backend(), [this] {
           const bool lost = world_.Chance(hint_loss_);
-          Visit(lost ? "hint lost" : "hint");
+          judge_.Visit(lost ? "hint lost" : "hint");
           return lost;
         });
     client.coordinator =
@@ -170,14 +165,14 @@ class Scene {
     const std::uint64_t dice = world_.RandomBelow(8);
     if (dice == 0) RestartLeader();
     if (dice == 1) {
-      Visit("client paused");
+      judge_.Visit("client paused");
       client.node->Pause();
       world_.RunFor(Within(1.5 * kTtl));
       client.awake_since = world_.now();
       client.node->Resume();
     }
     if (dice == 2 || dice == 3) {
-      Visit(dice == 2 ? "client cut off" : "client cut off from the leader");
+      judge_.Visit(dice == 2 ? "client cut off" : "client cut off from the leader");
       for (Server& server : servers_) {
         if (dice == 2 || &server == &Leader())
           world_.network().SetLinks(client.node->name(), server.node->name() + ":1", false);
@@ -187,7 +182,7 @@ class Scene {
     }
     if (dice == 4) {
       const std::string name = AnyName(AnyClient());
-      Visit("break");
+      judge_.Visit("break");
       judge_.OnBreak(judge_.LastToken(name));
       client.coordinator.BreakLock(name, judge_.LastToken(name), "", Seconds(5),
                                    [](const absl::Status&) {});

@@ -15,6 +15,7 @@
 #include "tests/sim/distant_link.h"
 #include "tests/sim/links/topology.h"
 #include "tests/sim/links/watched_link.h"
+#include "tests/sim/scenario_log.h"
 
 namespace tenure::sim::links {
 namespace {
@@ -41,7 +42,7 @@ class Scene {
   }
 
   ScenarioOutcome Run() {
-    for (int round = 0; round < 3 && outcome_.violation.empty(); ++round) {
+    for (int round = 0; round < 3 && !log_.failed(); ++round) {
       TakeLocks();
       const std::uint64_t dice = world_.RandomBelow(6);
       if (dice == 0) {
@@ -53,8 +54,7 @@ class Scene {
       }
       ExpectDirectWays();
     }
-    outcome_.trace_hash = world_.trace_hash();
-    ScenarioOutcome outcome = outcome_;
+    ScenarioOutcome outcome = log_.Outcome();
     for (Process& process : processes_) process.node->Kill();
     return outcome;
   }
@@ -76,18 +76,8 @@ class Scene {
     std::unique_ptr<Member> member;
   };
 
-  void Note(const auto&... parts) {
-    if (!outcome_.violation.empty()) return;
-    outcome_.time_line.push_back(absl::StrCat(absl::FormatDuration(world_.now()), ": ", parts...));
-  }
-  void Visit(const char* path) {
-    Note(path);
-    outcome_.marks.Visit(path);
-  }
   void Expect(bool holds, const Process& process, const auto&... otherwise) {
-    if (holds || !outcome_.violation.empty()) return;
-    Note(NameOf(process.host), " ", otherwise...);
-    outcome_.violation = outcome_.time_line.back();
+    log_.Expect(holds, NameOf(process.host), " ", otherwise...);
   }
   absl::Duration Within(absl::Duration most) {
     return world_.RandomDuration(Milliseconds(1), most);
@@ -128,7 +118,7 @@ class Scene {
       if (process.kind == Kind::kBalanced) {
         target = address == kBalancer ? MemberAddressOf(balanced_++ % members_) : kNowhere;
       }
-      Note(NameOf(process.host), " dials ", target);
+      log_.Note(NameOf(process.host), " dials ", target);
       return std::make_unique<WatchedLink>(links(target, sink), process.traffic);
     };
   }
@@ -153,7 +143,7 @@ class Scene {
     options.on_new_leader = [this, host](const std::string& address) {
       processes_[host].coordinator.backend()->SuggestLeader(address);
       if (address != MemberAddressOf(host)) return;
-      Note(NameOf(host), " leads");
+      log_.Note(NameOf(host), " leads");
       leader_ = host;
       ++elections_;
     };
@@ -179,7 +169,7 @@ class Scene {
   }
 
   void ExpectDirectWays() {
-    Note("all is repaired");
+    log_.Note("all is repaired");
     healthy_.ApplyTo(world_.network());
     world_.RunFor(Seconds(20));
     for (Process& process : processes_) {
@@ -210,7 +200,7 @@ class Scene {
       if (process.kind == Kind::kDistant && (one_by_one || way > kDistanceMax)) continue;
       Expect(process.guard.Valid(), process, "has lost its lock");
       ExpectLock(process, Seconds(5));
-      if (process.traffic->last_write_was_forwarded) Visit("forwarded");
+      if (process.traffic->last_write_was_forwarded) log_.Visit("forwarded");
       ExpectReady(process, sick);
     }
   }
@@ -232,14 +222,15 @@ class Scene {
     if (!worse.HasFastQuorum(leader_)) return;
     sick = std::move(worse);
     if (whole_member) {
-      Visit(breaks ? "member cut off" : "slow member");
+      log_.Visit(breaks ? "member cut off" : "slow member");
     } else if (breaks) {
-      Visit(both_ways ? "broken link" : "one-way link");
+      log_.Visit(both_ways ? "broken link" : "one-way link");
     } else {
-      Visit("slow link");
+      log_.Visit("slow link");
     }
-    Note(NameOf(member), both_ways || !outwards ? " <" : " ", both_ways || outwards ? "-> " : "- ",
-         whole_member ? "all" : NameOf(other), " takes ", absl::FormatDuration(delay));
+    log_.Note(NameOf(member), both_ways || !outwards ? " <" : " ",
+              both_ways || outwards ? "-> " : "- ", whole_member ? "all" : NameOf(other), " takes ",
+              absl::FormatDuration(delay));
   }
 
   // What Replica::readiness asks, with its default timeout, on a host whose link is well.
@@ -267,7 +258,7 @@ class Scene {
       *granted = guard.ok();
     });
     world_.RunFor(Milliseconds(100));
-    Visit("hung leader");
+    log_.Visit("hung leader");
     hung.node->Pause();
     held = LockGuard();
     world_.RunUntil([&] { return leader_ != hung.host; }, kDefaultTtl);
@@ -282,7 +273,7 @@ class Scene {
 
   // The members lose each other, and some followers stop.
   void LoseQuorum() {
-    Visit("no leader");
+    log_.Visit("no leader");
     SetMemberLinks(false);
     const Host stopped = AnyFollower();
     if (world_.Chance(0.5)) processes_[stopped].member.reset();
@@ -323,7 +314,7 @@ class Scene {
   }
 
   for_testing::World world_;
-  ScenarioOutcome outcome_;
+  ScenarioLog log_{&world_};
   const std::size_t members_;
   Topology healthy_;
   Host leader_ = 0;
