@@ -26,7 +26,22 @@ std::ptrdiff_t CrowdAt(const std::string& place, Members members) {
   });
 }
 
-bool IsHeir(const Member& member) { return member.votes() && member.stays() && member.is_ready; }
+absl::Duration TimeLeft(const Member& member) {
+  return member.shutdown.has_value() ? member.shutdown->left : absl::InfiniteDuration();
+}
+
+// The voter that runs longest, if it could lead and runs clearly longer than `leaver`. Or null.
+const Member* HeirOf(const Member& leaver, Members members) {
+  const Member* heir = nullptr;
+  absl::Duration to_beat = TimeLeft(leaver) + kLastCall;
+  for (const Member& each : members) {
+    if (!each.votes() || each.is_gone() || !each.is_ready || TimeLeft(each) <= to_beat) continue;
+    heir = &each;
+    to_beat = TimeLeft(each);
+  }
+  return heir;
+}
+
 bool HasLearner(Members members) { return !std::ranges::all_of(members, &Member::votes); }
 
 // The youngest replica that has proved itself is the likeliest to outlast a deployment.
@@ -65,9 +80,7 @@ std::string VolunteerToInvite(const Facts& facts) {
 void DropSurplus(const Facts& facts, std::vector<Member>& voters) {
   while (std::ssize(voters) > facts.voters_wanted) {
     const auto out = std::ranges::max_element(voters, {}, [&voters](const Member& each) {
-      const absl::Duration left =
-          each.shutdown.value_or(Shutdown{{}, absl::InfiniteDuration()}).left;
-      return std::tuple(!each.leads, each.is_gone(), -left, CrowdAt(each.place, voters),
+      return std::tuple(!each.leads, each.is_gone(), -TimeLeft(each), CrowdAt(each.place, voters),
                         each.votes());
     });
     // A new leader may take a voter that leaves for one that stays.
@@ -79,11 +92,12 @@ void DropSurplus(const Facts& facts, std::vector<Member>& voters) {
 
 // A voter that stops would still count for the quorum. So do the dead, which go with it.
 void DropThoseThatMustStop(bool help_comes, std::vector<Member>& voters) {
-  const auto must_stop = [help_comes](const Member& each) {
+  const auto must_stop = [help_comes, &voters](const Member& each) {
     if (each.leads || each.is_gone() || !each.shutdown.has_value()) return false;
+    if (HeirOf(each, voters) == nullptr) return false;
     return each.shutdown->left <= kLastCall || (!help_comes && each.shutdown->spent >= kPatience);
   };
-  if (std::ranges::none_of(voters, IsHeir) || std::ranges::none_of(voters, must_stop)) return;
+  if (std::ranges::none_of(voters, must_stop)) return;
   // A voter that has just died still seems to stay, and the change could never commit with it.
   absl::Duration since_news = absl::InfiniteDuration();
   for (const Member& each : voters) {
@@ -136,9 +150,8 @@ Change NextChange(const Facts& facts) {
   if (!change.remove.empty()) return change;
 
   // Rule 2. It precedes any invitation, because a new leader begins each snapshot again.
-  const auto heir = std::ranges::find_if(facts.members, IsHeir);
-  if (!leader->stays() && heir != facts.members.end() && facts.may_transfer)
-    return {.transfer_to = heir->name};
+  const Member* const heir = HeirOf(*leader, facts.members);
+  if (heir != nullptr && facts.may_transfer) return {.transfer_to = heir->name};
 
   // Rules 3 and 4
   const std::string invite = VolunteerToInvite(facts);

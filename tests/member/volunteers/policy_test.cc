@@ -71,8 +71,8 @@ TEST(PolicyTest, LeaderThatLeavesHandsOverBeforeItInvites) {
 TEST(PolicyTest, SuccessorReplacesTheDeadFirstAndThenTheLeaverWithTheLeastTime) {
   EXPECT_EQ(NextChange({{Leads(Voter("a")), Leaves(Voter("b")), Dead(Voter("c")), CaughtUp("n")}}),
             (Change{{"n"}, {"c"}}));
-  EXPECT_EQ(NextChange({{Leads(Leaves(Voter("a"), 0, 10)), Leaves(Voter("b"), 0, 20),
-                         Leaves(Voter("c"), 0, 15), CaughtUp("n")}}),
+  EXPECT_EQ(NextChange({{Leads(Leaves(Voter("a"), 0, 10)), Leaves(Voter("b"), 0, 14),
+                         Leaves(Voter("c"), 0, 12), CaughtUp("n")}}),
             (Change{{"n"}, {"c"}}));
 }
 
@@ -127,6 +127,15 @@ TEST(PolicyTest, LeaverGoesOnlyIfAMajorityOfTheRestHasAnsweredSinceItsNotice) {
 
 TEST(PolicyTest, LeaversKeepTheirVotesWhileNobodyStays) {
   EXPECT_EQ(NextChange({{Leads(Leaves(Voter("a"), 19, 1)), Leaves(Voter("b"), 19, 1)}}), Change());
+}
+
+TEST(PolicyTest, LeaversMakeWayForOneThatHasMuchMoreTime) {
+  const Member hasty = Leaves(Voter("a"), 0, 5);
+  const Member patient = Leaves(Voter("b"), 0, 11);
+  EXPECT_EQ(NextChange({{Leads(hasty), patient}}), Change{.transfer_to = "b"});
+  EXPECT_EQ(NextChange({{hasty, Leads(patient)}}), Change{.remove = {"a"}});
+  // A hand-over would begin the successor's copy again, and gain little.
+  EXPECT_EQ(NextChange({{Leads(hasty), Leaves(Voter("b"), 0, 10)}}), Change());
 }
 
 TEST(PolicyTest, OnlyOneCopyRunsWhileNoVoterStays) {
