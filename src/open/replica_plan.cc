@@ -164,6 +164,19 @@ bool IsNameOfVolunteer(absl::string_view name) {
          std::ranges::all_of(name.substr(dot + 1), absl::ascii_isxdigit);
 }
 
+// A volume can outlast the address, as when a pod gets a new sandbox, so its voter keeps its name.
+// Another host may have only a copy of that volume, and the voter would then vote twice.
+absl::StatusOr<std::string> NameWithData(const std::string& name, const std::string& data,
+                                         const ReplicaHost& host) {
+  const std::string owner = host.OwnerOf(data).value_or("");
+  if (!IsNameOfVolunteer(owner)) return name;
+  if (owner.substr(0, owner.rfind('.')) == name.substr(0, name.rfind('.'))) return owner;
+  return absl::FailedPreconditionError(absl::StrCat(
+      data, " has the data of the voter ", owner, ", which ran on another host. Give each replica ",
+      "an empty directory of its own. If that voter is gone and you need its state, set TENURE_ID=",
+      owner.substr(0, owner.rfind('.')), " for this one replica"));
+}
+
 absl::Status PlanVolunteer(const std::string& dns_name, const ReplicaOptions& options,
                            const ReplicaHost& host, ReplicaPlan& plan) {
   if (absl::Status valid = config::CheckNameOfReplicas(dns_name); !valid.ok()) return valid;
@@ -181,9 +194,9 @@ absl::Status PlanVolunteer(const std::string& dns_name, const ReplicaOptions& op
     if (plan.listen.empty()) plan.listen = port;  // DNS may show another of its addresses
   }
   plan.role = ReplicaPlan::Role::kVolunteer;
-  // A volume can outlast the address, as when a pod gets a new sandbox.
-  const std::string owner = host.OwnerOf(options.member.data).value_or("");
-  plan.name = IsNameOfVolunteer(owner) ? owner : NameOfVolunteer(plan.name, address);
+  const auto name = NameWithData(NameOfVolunteer(plan.name, address), options.member.data, host);
+  if (!name.ok()) return name.status();
+  plan.name = *name;
   plan.members = {{plan.name, address}};
   plan.uses_members = true;
   plan.place = options.zone.empty() ? host.BootId() : options.zone;

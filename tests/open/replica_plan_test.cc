@@ -81,6 +81,12 @@ TEST_F(ReplicaPlanTest, VolunteerAtANewAddressKeepsTheNameOfItsData) {
   EXPECT_THAT(Plan("dns://peers:7400")->name, HasSubstr("host."));
 }
 
+TEST_F(ReplicaPlanTest, VolunteerRefusesTheDataOfAVoterOnAnotherHost) {
+  owner_ = Plan("dns://peers:7400", "original")->name;
+  EXPECT_THAT(Plan("dns://peers:7400").status().message(), HasSubstr("TENURE_ID=original "));
+  EXPECT_EQ(Plan("dns://peers:7400", "original")->name, owner_.value());
+}
+
 TEST_F(ReplicaPlanTest, VolunteerBindsTheAddressThatItIsGiven) {
   options_.address = "10.1.1.1:7500";
   options_.zone = "west";
