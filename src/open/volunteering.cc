@@ -23,8 +23,11 @@ std::shared_ptr<Volunteering> Volunteering::Start(std::shared_ptr<Backend> backe
                                                   backends::NameOptions::LookUp look_up,
                                                   std::shared_ptr<ReplicaBoard> board, Self self) {
   auto made = std::make_shared<Volunteering>(std::move(backend), std::move(board), std::move(self));
-  const auto on_trouble = [board = made->board_](const Condition& why) {
-    board->Update([&why](ReplicaBoard::Facts& facts) { facts.why_unchosen = why; });
+  const auto on_trouble = [board = made->board_](const Condition& why, const ClusterId& seen) {
+    board->Update([&](ReplicaBoard::Facts& facts) {
+      facts.why_unchosen = why;
+      if (!seen.empty()) facts.cluster_seen = seen;
+    });
   };
   backends::UseName(*made->backend_, {.look_up = std::move(look_up),
                                       .on_view = WhileAlive(*made, &Volunteering::OnView),

@@ -32,6 +32,7 @@ class ReplicaBoard {
     ClusterId cluster = {};                 // the client's; empty: it has chosen none yet
     std::vector<ClusterId> ancestors = {};  // of that cluster
     std::optional<Condition> why_unchosen = {};
+    ClusterId cluster_seen = {};  // the last that answered before the choice
     std::string leader_address = {};
     Instant leader_heard_at = {};
     bool leader_chooses_voters = true;  // false for a leader that has a list
@@ -50,7 +51,8 @@ class ReplicaBoard {
     }
     // Empty only if this process has never known a cluster.
     const ClusterId& known_cluster() const {
-      return cluster.empty() ? last_cluster_of_member : cluster;
+      if (!cluster.empty()) return cluster;
+      return last_cluster_of_member.empty() ? cluster_seen : last_cluster_of_member;
     }
   };
 

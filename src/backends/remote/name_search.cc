@@ -30,14 +30,17 @@ NameVerdict JudgeGreetings(const std::string& name, const Greetings& greetings) 
   const ClusterView* chosen = nullptr;
   for (const auto& [address, view] : greetings) {
     if (!ShowsLeader(view)) continue;
-    if (chosen != nullptr && chosen->cluster != view->cluster)
-      return {.why_not = conditions::NameLeadsToTwoClusters(name, chosen->cluster, view->cluster)};
+    if (chosen != nullptr && chosen->cluster != view->cluster) {
+      return {.why_not = conditions::NameLeadsToTwoClusters(name, chosen->cluster, view->cluster),
+              .seen = view->cluster};
+    }
     if (chosen == nullptr || view->leads()) chosen = &*view;
   }
   if (chosen != nullptr) return {.chosen = *chosen};
   for (const auto& [address, view] : greetings) {
     if (view.ok() && !view->cluster.empty())
-      return {.why_not = conditions::NameLeadsToNoLeader(name, view->cluster)};
+      return {.why_not = conditions::NameLeadsToNoLeader(name, view->cluster),
+              .seen = view->cluster};
   }
   const auto refuses = [](const auto& each) {
     return absl::IsPermissionDenied(each.second.status());

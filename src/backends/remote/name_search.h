@@ -27,6 +27,7 @@ using Greetings = std::map<std::string, absl::StatusOr<ClusterView>>;
 struct NameVerdict {
   std::optional<ClusterView> chosen = {};  // of the only cluster that has a leader
   Condition why_not = {};
+  ClusterId seen = {};        // a cluster that has answered, but was not chosen
   absl::Status refusal = {};  // set if each address refuses this client
 };
 

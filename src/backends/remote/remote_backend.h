@@ -59,9 +59,9 @@ struct NameOptions {
 
   LookUp look_up;
   // These may be null. The first gets each view of the cluster that the client has chosen. Until
-  // then, the second gets the reason after each try.
+  // then, the second gets the reason after each try, and a cluster that has answered, if any.
   std::function<void(const ClusterView&)> on_view = nullptr;
-  std::function<void(const Condition&)> on_trouble = nullptr;
+  std::function<void(const Condition&, const ClusterId& seen)> on_trouble = nullptr;
 };
 
 // The base class of the backends of NewRemoteBackend.

@@ -73,7 +73,7 @@ void Recruiter::OnLeadershipLost() {
 void Recruiter::Advance(std::uint32_t required_version, const Changes& changes) {
   if (!host_.volunteers()) return;
   required_version_ = required_version;
-  copy_time_.Observe(Now(), core().configuration(), KeyBytes());
+  copy_time_.Observe(Now(), core().configuration(), KeyMemory().used);
   if (!leading()) return;
   if (!led_since_.has_value()) led_since_ = Now();
   std::erase_if(notices_, [this](const auto& each) { return Find(each.first) == nullptr; });
@@ -117,10 +117,10 @@ void Recruiter::GreetUnreached() {
 
 absl::Duration Recruiter::LedFor() const { return Now().LeaderElapsed(led_since_.value_or(Now())); }
 
-std::uint64_t Recruiter::KeyBytes() const {
+LimitUse Recruiter::KeyMemory() const {
   const std::vector<LimitUse> limits = state().ListLimits();
   const auto keys = std::ranges::find(limits, std::string("key_memory_bytes"), &LimitUse::name);
-  return keys == limits.end() ? 0 : keys->used;
+  return keys == limits.end() ? LimitUse() : *keys;
 }
 
 const Recruiter::Heard* Recruiter::Find(const std::string& name) const {
@@ -302,7 +302,7 @@ void Recruiter::AddTo(ClusterStatus& status) const {
     member.place = heard->says.place;
     if (member.role != "learner") voters_at[member.place].push_back(member.id.name);
   }
-  if (const absl::Duration copy = copy_time_.For(KeyBytes()); copy > shutdown_limit_ / 2)
+  if (const absl::Duration copy = copy_time_.For(KeyMemory().used); copy > shutdown_limit_ / 2)
     conditions::AddTo(status, conditions::CopyTooSlow(copy, shutdown_limit_));
   const std::size_t voters = core().configuration().voters.size();
   if (std::cmp_less(voters, wanted))
@@ -311,6 +311,14 @@ void Recruiter::AddTo(ClusterStatus& status) const {
     if (!place.empty() && names.size() > 1 && 2 * names.size() > voters)
       conditions::AddTo(status, conditions::VotersSharePlace(names));
   }
+}
+
+void Recruiter::AddAdviceTo(Reply& refusal) const {
+  if (!host_.volunteers()) return;
+  if (const LimitUse keys = KeyMemory(); keys.used < keys.limit) return;
+  absl::StrAppend(&refusal.message,
+                  ". 128 MiB hold about four keys a second for a day. A new voter must copy all "
+                  "keys during a shutdown, so raise the shutdown's limit too");
 }
 
 }  // namespace tenure::member

@@ -42,6 +42,8 @@ class Recruiter final : private Part {
   std::vector<std::string> OlderThan(std::uint32_t version) const;
   // Adds the places, the volunteers and the conditions that concern them.
   void AddTo(ClusterStatus& status) const;
+  // Extends the refusal of a new key, if the keys have used up their memory.
+  void AddAdviceTo(Reply& refusal) const;
 
  private:
   struct Heard {
@@ -63,7 +65,7 @@ class Recruiter final : private Part {
   };
 
   absl::Duration LedFor() const;
-  std::uint64_t KeyBytes() const;
+  LimitUse KeyMemory() const;
   const Heard* Find(const std::string& name) const;
   bool IsVolunteer(const std::string& name, const Heard& heard) const;
   bool IsTooOld(const Heard& heard) const { return heard.says.machine_version < required_version_; }

@@ -42,8 +42,7 @@ void VolunteerState::OnHandshake(const ClusterId& of_sender) {
 bool VolunteerState::MayFound() const {
   if (board_ == nullptr) return true;
   const ReplicaBoard::Facts facts = board_->Read();
-  return facts.known_cluster().empty() && !facts.is_leaving &&
-         !(facts.why_unchosen.has_value() && ShowsCluster(*facts.why_unchosen));
+  return facts.known_cluster().empty() && !facts.is_leaving;
 }
 
 bool VolunteerState::MayJoin(const ClusterId& cluster) const {
@@ -66,13 +65,12 @@ std::vector<Condition> VolunteerState::WhyFree(std::vector<Condition> of_formati
   const std::string& name = self().name;
   if (facts.HearsLeader(now))
     return {conditions::Volunteers(name, facts.cluster, facts.leader_address)};
-  if (!facts.known_cluster().empty()) return {conditions::VotersGone(name, facts.known_cluster())};
   const std::optional<Condition>& of_search = facts.why_unchosen;
   if (of_search.has_value() && ShowsCluster(*of_search)) return {*of_search};
+  if (!facts.known_cluster().empty()) return {conditions::VotersGone(name, facts.known_cluster())};
   if (!conditions::Has(of_formation, ConditionKind::kAwaitsOrder)) return of_formation;
   if (!of_search.has_value()) return {};  // the client's first round is under way
-  if (of_search->kind != ConditionKind::kAwaitsOrder)
-    return {*of_search, conditions::ReplicasAwaitOrder(name)};
+  if (of_search->kind != ConditionKind::kAwaitsOrder) return {*of_search};
   return {conditions::ReplicasAwaitOrder(name)};
 }
 

@@ -205,6 +205,22 @@ TEST_F(VolunteersTest, LastVoterGivesTheCommandToRecover) {
   EXPECT_TRUE(Settles(fleet_));
 }
 
+TEST_F(VolunteersTest, ReplicaThatHasOnlyMetAClusterWithoutALeaderTakesNoOrder) {
+  Begin(3);
+  const std::vector<Pod*> voters = fleet_.Voters();
+  fleet_.Kill(*voters[0]);
+  fleet_.Kill(*voters[1]);
+  fleet_.RunFor(Seconds(10));
+  Pod& fresh = fleet_.Add();
+  fleet_.RunFor(Seconds(5));
+  fleet_.dns = [&fresh] { return std::vector{fresh.options.address}; };
+  fleet_.RunFor(Seconds(5));
+  fleet_.Order(fresh);
+  fleet_.RunFor(Seconds(5));
+  EXPECT_TRUE(fleet_.StatusOf(fresh).cluster.empty());
+  EXPECT_THAT(fleet_.StatusOf(fresh).message, HasSubstr("stop all replicas"));
+}
+
 TEST_F(VolunteersTest, NewReplicaChoosesNeitherOfTwoClusters) {
   Fleet other(&world_, "other", 3);
   Begin(3);
@@ -259,6 +275,19 @@ TEST_F(VolunteersTest, VotersThatAllStopWaitForLateSuccessors) {
   ASSERT_TRUE(Settles(fleet_, Seconds(9)));
   EXPECT_EQ(Status().cluster, cluster);
   for (const Pod& pod : fleet_.pods()) EXPECT_FALSE(pod.stopped_as_member) << pod.name;
+}
+
+TEST_F(VolunteersTest, FullStoreSaysWhatItHoldsAndWhatALargerOneNeeds) {
+  Begin(3);
+  Coordinator& coordinator = fleet_.Voters().at(1)->coordinator;
+  const auto pay = [&](const std::string& key) {
+    const auto handler = [](Attempt&) { return std::string(30'000, 'x'); };
+    return coordinator.idempotency("payments").Execute(key, "", handler).status();
+  };
+  absl::Status status;
+  for (int i = 0; status.ok(); ++i) status = pay(absl::StrCat(i));
+  EXPECT_THAT(status.message(), AllOf(HasSubstr("the limit is 134217728"),
+                                      HasSubstr("about four keys a second for a day")));
 }
 
 }  // namespace
