@@ -172,7 +172,7 @@ TEST(KeptTest, KeepersKeepEveryRule) {
 }
 
 TEST(ChurnTest, DeploymentsAndSingleFaultsLoseNothing) {
-  for (std::uint64_t seed = 1; seed <= (testing::kSanitized ? 1 : 3); ++seed) {
+  for (std::uint64_t seed = 1; seed <= (testing::kSanitized ? 1 : 10); ++seed) {
     ASSERT_EQ(churn::Run(seed).violation, "")
         << "build/release/bin/tenure_sim --churn --seed=" << seed;
   }

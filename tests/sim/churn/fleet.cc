@@ -150,6 +150,7 @@ void Fleet::Tend(Pod& pod) {
     if (!pod.stopped_as_member || world_.now() >= *pod.stop_at) Kill(pod);
   } else if (pod.member_stopped.has_value() && absl::IsAborted(*pod.member_stopped)) {
     pod.member = nullptr;
+    if (!pod.options.has_disk) pod.node->disk().Wipe();
     StartMember(pod);
   }
 }
