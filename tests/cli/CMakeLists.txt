@@ -22,9 +22,9 @@ foreach(tool IN ITEMS mandoc bash zsh fish)
     DEPS tenure_program PROCESS)
 endforeach()
 
-if(TENURE_BUILD_HTTP2)
+if(TENURE_BUILD_HTTP2 AND TARGET replica_program)
   _tenure_executable(hold_locks TEST SOURCES serve/page/hold_locks.cc DEPS tenure::http2)
   set_target_properties(hold_locks PROPERTIES EXCLUDE_FROM_ALL ON)
   tenure_script_test(cli_scripts.status_page COMMAND python3 -B serve/page/page_test.py ${PROJECT_BINARY_DIR}/bin
-    DEPS tenure_program hold_locks PROCESS SLOW)
+    DEPS tenure_program replica_program hold_locks PROCESS SLOW)
 endif()

@@ -1,7 +1,9 @@
 """Starts processes that cannot outlive the test, and waits for conditions."""
+import contextlib
 import ctypes
 import os
 import signal
+import socket
 import subprocess
 import time
 
@@ -22,6 +24,11 @@ def kill(process):
     process.wait()
     if process.stdout:
         process.stdout.close()
+
+
+def free_ports(count):
+    with contextlib.ExitStack() as stack:
+        return [stack.enter_context(socket.create_server(('127.0.0.1', 0))).getsockname()[1] for _ in range(count)]
 
 
 def until(condition, describe):

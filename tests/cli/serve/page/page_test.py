@@ -3,7 +3,7 @@
 
     page_test.py PROGRAMS [unittest's arguments]
 
-PROGRAMS is the directory with `tenure` and `hold_locks`. Exits with 77 if Chromium is missing. All tests share one
+PROGRAMS is the directory with `tenure`, `replica` and `hold_locks`. Exits with 77 if Chromium is missing. All tests share one
 cluster, and run in the order of this file. The last ones drop the history and stop members.
 """
 import contextlib
@@ -11,6 +11,7 @@ import datetime
 import http.server
 import json
 import random
+import secrets
 import signal
 import subprocess
 import sys
@@ -181,6 +182,22 @@ class StatusPageTest(unittest.TestCase):
         self.assertIn(['orders-1:77', 'orders/1\norders/2'], [[row[0], row[2]] for row in self.rows()])
         self.open(f'#history?q={KILLED[:-1]}')
         self.assertEqual(sum(KILLED in ''.join(row) for row in self.rows()), 1)
+
+    def test_overview_of_a_replica_shows_the_places_of_the_voters_and_counts_the_volunteers(self):
+        secret = Path(self.enterContext(tempfile.TemporaryDirectory())) / 'secret'
+        secret.write_text(secrets.token_hex(32))
+        port, http_port = processes.free_ports(2)
+        variables = {'TENURE_CLUSTER': f'dns://localhost:{port}', 'TENURE_SECRET_FILE': str(secret)}
+        own = {'TENURE_ADDRESS': f'127.0.0.1:{port}', 'TENURE_ZONE': 'west', 'TENURE_HTTP': f'127.0.0.1:{http_port}'}
+        replica = processes.start([f'{PROGRAMS}/replica', '127.0.0.1:0'], env=variables | own,
+                                  stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        self.addCleanup(processes.kill, replica)
+        subprocess.run([f'{PROGRAMS}/tenure', 'init'], env=variables, check=True, stdout=subprocess.DEVNULL)
+        viewer = Tab(browser)
+        self.addCleanup(viewer.close)
+        viewer.open(f'http://127.0.0.1:{http_port}/')
+        viewer.until_text('[data-key=Members] td', 'west')
+        self.assertEqual(dict(zip(viewer.texts('dt'), viewer.texts('dd'), strict=True))['Volunteers'], '0')
 
     def test_search_for_a_holder_passes_empty_pages_and_finds_the_next_holder(self):
         first = cluster.read('history', contains=KILLED, newest_first=1)
