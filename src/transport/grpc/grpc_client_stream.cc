@@ -90,11 +90,12 @@ void GrpcClientStream::Dial(const std::string& target) {
   starting_ = true;
   finishing_ = false;
   context_ = std::make_unique<::grpc::ClientContext>();
-  stub_ = std::make_unique<::grpc::GenericStub>(::grpc::CreateCustomChannel(
+  channel_ = ::grpc::CreateCustomChannel(
       target,
       dial() == nullptr ? ::grpc::InsecureChannelCredentials() : ChannelCredentialsOf(dial()),
-      Arguments(settings().address, settings().options)));
-  call_ = stub_->PrepareCall(context_.get(), settings().method, grpc_loop()->queue());
+      Arguments(settings().address, settings().options));
+  call_ = ::grpc::GenericStub(channel_).PrepareCall(context_.get(), settings().method,
+                                                    grpc_loop()->queue());
   call_->StartCall(&started_);
 }
 
@@ -123,11 +124,11 @@ void GrpcClientStream::OnBroken() {
 void GrpcClientStream::Drain() { call_->Read(&dropped_, &drained_); }
 
 void GrpcClientStream::OnFinished() {
-  // Resetting the call, the context and the stub destroys the gRPC channel. Otherwise the channel
-  // would reconnect by itself and occupy one of the member's connection slots.
+  // A channel that lived on would reconnect by itself, and occupy one of the member's connection
+  // slots. The call and the context own it too.
   call_.reset();
   context_.reset();
-  stub_.reset();
+  grpc_loop()->Retire(std::exchange(channel_, nullptr), settings().options.connect_timeout);
   const ::grpc::Status status = std::exchange(status_, {});
   OnEnded({CodeOf(status), CauseOf(status.error_message())}, status.error_message(),
           SaysTimeout(status.error_message()));

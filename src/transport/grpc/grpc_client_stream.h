@@ -2,6 +2,7 @@
 #ifndef TENURE_TRANSPORT_GRPC_GRPC_CLIENT_STREAM_H_
 #define TENURE_TRANSPORT_GRPC_GRPC_CLIENT_STREAM_H_
 
+#include <grpcpp/channel.h>
 #include <grpcpp/client_context.h>
 #include <grpcpp/generic/generic_stub.h>
 
@@ -30,9 +31,9 @@ class GrpcClientStream final
   void Drain();
   void OnFinished();
 
-  // Replaced for each attempt to connect, as are `stub_` and `call_`.
+  // Replaced for each attempt to connect, as are `channel_` and `call_`.
   std::unique_ptr<::grpc::ClientContext> context_;
-  std::unique_ptr<::grpc::GenericStub> stub_;
+  std::shared_ptr<::grpc::Channel> channel_;
   std::unique_ptr<::grpc::GenericClientAsyncReaderWriter> call_;
   ::grpc::Status status_;
   bool starting_ = false;  // an attempt to connect is under way

@@ -33,6 +33,13 @@ constexpr int kMaxEventsPerTurn = 256;
 constexpr std::int64_t kWorkPerPollNs = 250'000;
 constexpr std::int64_t kFurtherPollsMax = 16;
 
+// A retired channel that has connected takes one of the member's connection slots for this long.
+constexpr absl::Duration kRetiredCheckInterval = absl::Milliseconds(50);
+
+bool IsConnecting(::grpc::Channel& channel) {
+  return channel.GetState(/*try_to_connect=*/false) == GRPC_CHANNEL_CONNECTING;
+}
+
 }  // namespace
 
 GrpcLoop::GrpcLoop(const Pacing::Rules& rules, std::unique_ptr<::grpc::CompletionQueue> queue)
@@ -86,9 +93,25 @@ std::shared_ptr<ClientStream> GrpcLoop::NewClientStream(ClientStreamSettings set
   return std::make_shared<GrpcClientStream>(this, std::move(settings));
 }
 
+void GrpcLoop::Retire(std::shared_ptr<::grpc::Channel> channel, absl::Duration limit) {
+  if (!IsConnecting(*channel)) return;
+  retired_.push_back({std::move(channel), Now() + limit});
+  if (retired_.size() == 1) DropSettledChannels();
+}
+
+// A watch of the state would be an event for which Stop() has to wait, so a timer looks.
+void GrpcLoop::DropSettledChannels() {
+  std::erase_if(retired_, [this](const RetiredChannel& each) {
+    return !IsConnecting(*each.channel) || Now().Reached(each.until);
+  });
+  if (retired_.empty()) return;
+  retired_timer_ = At(Now() + kRetiredCheckInterval, [this] { DropSettledChannels(); });
+}
+
 void GrpcLoop::Run() {
   current_ = this;
   while (!Drained()) RunTurn();
+  retired_.clear();
   ShutDownQueue();
   delayed_.clear();
   current_ = nullptr;

@@ -3,6 +3,7 @@
 #define TENURE_TRANSPORT_GRPC_GRPC_LOOP_H_
 
 #include <grpcpp/alarm.h>
+#include <grpcpp/channel.h>
 #include <grpcpp/completion_queue.h>
 
 #include <cstdint>
@@ -10,6 +11,7 @@
 #include <functional>
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include "transport/streams/stream_loop.h"
 
@@ -48,6 +50,11 @@ class GrpcLoop final : public StreamLoop {
   static constexpr std::int64_t kBriefNs = 100'000;
   void DeferBriefly(Work work);
 
+  // Destroys `channel` once it is no longer connecting, and after `limit` at the latest. gRPC 1.51
+  // leaks the connection of a channel that is destroyed before the server's first frame
+  // (https://github.com/grpc/grpc/pull/32071). From the loop's thread only.
+  void Retire(std::shared_ptr<::grpc::Channel> channel, absl::Duration limit);
+
  private:
   using Next = ::grpc::CompletionQueue::NextStatus;
 
@@ -65,6 +72,7 @@ class GrpcLoop final : public StreamLoop {
   bool Drained();
   // Runs the work of DeferBriefly: `all` of it, or what is due.
   void RunDelayed(bool all);
+  void DropSettledChannels();
 
   const std::unique_ptr<::grpc::CompletionQueue> queue_;
 
@@ -84,6 +92,12 @@ class GrpcLoop final : public StreamLoop {
     Work work;
   };
   std::deque<DelayedWork> delayed_;
+  struct RetiredChannel {
+    std::shared_ptr<::grpc::Channel> channel;
+    Instant until;
+  };
+  std::vector<RetiredChannel> retired_;
+  TimerHandle retired_timer_;
   // The previous turn skipped the work in `delayed_`, so this turn must not skip it again.
   bool reads_postponed_ = false;
   std::int64_t further_polls_ = 0;  // how often Poll() tries again, if it gets no event

@@ -2,7 +2,15 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <filesystem>
+#include <future>
+#include <system_error>
+
 #include "tests/support/status.h"
+#include "tests/support/watch.h"
+#include "tests/transport/http2/frames.h"
+#include "tests/transport/http2/socket.h"
 #include "tests/transport/net/silent_port.h"
 #include "tests/transport/streams/fixture.h"
 
@@ -54,6 +62,26 @@ TEST_P(ClientLinkTest, HundredEventsSentInOneLoopTurnReachTheClientInAtMostTwoMe
   ASSERT_TRUE(client.log.Await([&] { return client.events.size() == 100; }));
   EXPECT_LE(client.messages,
             2u);  // the first event is written at once, and the other 99 share a frame
+}
+
+TEST_P(ClientLinkTest, LinkThatClosesBeforeTheMembersFirstFrameLeavesNoSocket) {
+  const auto count_sockets = [] {
+    std::error_code closed;
+    return std::ranges::count_if(std::filesystem::directory_iterator("/proc/self/fd"),
+                                 [&closed](const auto& each) { return each.is_socket(closed); });
+  };
+  const frames::Socket listener = frames::Socket::Listen();
+  Client client(other_kind_, listener.address());
+  const frames::Socket member = listener.Accept();
+  ASSERT_NE(member.Read(), "");
+  const auto with_link = count_sockets();
+  client.Close();
+  std::promise<void> late;
+  const TimerHandle slowness =
+      client.loop().At(client.loop().Now() + absl::Milliseconds(200), [&] { late.set_value(); });
+  late.get_future().wait();
+  member.Write(frames::Settings());
+  EXPECT_TRUE(process::Eventually([&] { return count_sockets() < with_link; }));
 }
 
 TEST_P(ClientLinkTest, ClientConnectsByHostName) {
