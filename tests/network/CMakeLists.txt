@@ -10,8 +10,21 @@ tenure_test(thread_limit_test SOURCES thread_limit_test.cc
 if(TENURE_BUILD_GRPC AND TENURE_BUILD_SQLITE AND NOT TENURE_SANITIZE)
   tenure_script_test(network_scripts.dns COMMAND python3 -B dns_test.py ${PROJECT_BINARY_DIR}/bin
     DEPS tenure_program PROCESS SLOW)
-  tenure_script_test(network_scripts.volunteers COMMAND python3 -B volunteers_test.py ${PROJECT_BINARY_DIR}/bin
-    DEPS tenure_program replica_program PROCESS SLOW TIMEOUT 1200)
+  # tests/process/released.sh runs volunteers/released_test.py, which needs the last release.
+  foreach(subject IN ITEMS churn crashes deployments moves recipes start)
+    tenure_script_test(network_scripts.volunteers_${subject}
+      COMMAND python3 -B volunteers/${subject}_test.py ${PROJECT_BINARY_DIR}/bin
+      DEPS tenure_program replica_program PROCESS SLOW)
+  endforeach()
+  tenure_script_test(network_scripts.volunteers_leaks
+    COMMAND python3 -B volunteers/leaks_test.py ${PROJECT_BINARY_DIR}/bin
+    DEPS tenure_program replica_program PROCESS RUN_SERIAL SLOW TIMEOUT 1800)
+  if(TARGET tenure::c)
+    tenure_script_test(network_scripts.volunteers_full_store
+      COMMAND python3 -B volunteers/full_store_test.py ${PROJECT_BINARY_DIR}/bin
+      DEPS tenure_part_c tenure_program replica_program PROCESS RUN_SERIAL SLOW
+      ENVIRONMENT LD_LIBRARY_PATH=${PROJECT_BINARY_DIR}/lib PYTHONPATH=${PROJECT_SOURCE_DIR}/src/python)
+  endif()
 endif()
 if(TENURE_BUILD_GRPC AND TARGET tenure::c AND NOT TENURE_SANITIZE)
   tenure_script_test(network_scripts.outage COMMAND python3 -B outage_test.py ${PROJECT_BINARY_DIR}/bin

@@ -4,7 +4,6 @@
 """
 import os
 import shlex
-import shutil
 import subprocess
 import sys
 import tempfile
@@ -16,6 +15,7 @@ import name_server
 
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / 'tests/support'))
+import namespaces  # noqa: E402
 import processes  # noqa: E402
 
 PROGRAMS = Path(sys.argv[1]).resolve()
@@ -165,10 +165,5 @@ class DnsTest(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    if 'TENURE_IN_NAMESPACE' not in os.environ:
-        unshare = ['unshare', '--map-root-user', '--net', '--mount']
-        if not shutil.which('ip') or subprocess.run([*unshare, 'true']).returncode:
-            print('skipped: this needs iproute2, and namespaces for the network and for mounts')
-            sys.exit(77)
-        os.execvpe('unshare', [*unshare, sys.executable, '-B', *sys.argv], {**os.environ, 'TENURE_IN_NAMESPACE': '1'})
+    namespaces.enter()
     unittest.main(argv=sys.argv[:1] + sys.argv[2:])

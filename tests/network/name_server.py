@@ -14,7 +14,7 @@ _NAME_OF_QUESTION = 0xc000 | _HEADER_BYTES
 
 class NameServer:
     def __init__(self, ip='127.0.0.1'):
-        self.addresses = {}  # by name: one IP address, or a list
+        self.addresses = {}  # by name: one IP address, a list, or a function that returns a list
         self.cached = {}  # by the asker's IP address: the addresses that its cache still has
         self.fault = None
         self.given = collections.Counter()  # how often each IP address was in an answer
@@ -36,6 +36,8 @@ class NameServer:
             at += 1 + length
         kind, = struct.unpack_from('!H', query, at + 1)
         address = {**self.addresses, **self.cached.get(asker, {})}.get('.'.join(labels))
+        if callable(address):
+            address = address()
         code = fault or (NOERROR if address else NXDOMAIN)
         records = []
         for each in [address] if isinstance(address, str) else address or []:

@@ -7,7 +7,6 @@ Each member and this process, which is the client, have a network namespace of t
 import contextlib
 import os
 import secrets
-import shutil
 import subprocess
 import sys
 import tempfile
@@ -15,6 +14,7 @@ import time
 import unittest
 from pathlib import Path
 
+import namespaces
 import processes
 import tenure
 
@@ -112,10 +112,5 @@ class OutageTest(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    if 'TENURE_IN_NAMESPACE' not in os.environ:
-        unshare = ['unshare', '--map-root-user', '--net']
-        if not shutil.which('ip') or subprocess.run([*unshare, 'true']).returncode:
-            print('skipped: this needs iproute2, and namespaces for the network')
-            sys.exit(77)
-        os.execvpe('unshare', [*unshare, sys.executable, '-B', *sys.argv], {**os.environ, 'TENURE_IN_NAMESPACE': '1'})
+    namespaces.enter()
     unittest.main(argv=sys.argv[:1] + sys.argv[2:])

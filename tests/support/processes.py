@@ -31,9 +31,9 @@ def free_ports(count):
         return [stack.enter_context(socket.create_server(('127.0.0.1', 0))).getsockname()[1] for _ in range(count)]
 
 
-def until(condition, describe):
+def until(condition, describe, patience=PATIENCE):
     """Returns the first true result of condition(). describe() says what did not happen in time."""
-    deadline = time.monotonic() + PATIENCE
+    deadline = time.monotonic() + patience
     while not (result := condition()):
         if time.monotonic() > deadline:
             raise AssertionError(f'waited in vain for {describe()}')
