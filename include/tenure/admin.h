@@ -116,6 +116,9 @@ class Admin {
   //
   // With the token of a lock_delay (LockDescription::delay), this call ends the delay. Do that only
   // when you know that the lost holder has stopped writing.
+  //
+  // With the revision of a reservation (LockDescription::reserved), it ends that reservation, and
+  // a holder keeps the lock. The break of a holder leaves the reservation.
   absl::Status BreakLock(TextArg name, Revision token, TextArg reason,
                          DurationArg timeout = absl::Seconds(5)) const;
   void BreakLock(TextArg name, Revision token, TextArg reason, DurationArg timeout,

@@ -251,6 +251,14 @@ Awaitable<absl::StatusOr<LockSetGuard>> AcquireAll(Handle handle, std::vector<Lo
       });
 }
 
+// `guard` is a LockGuard or a LockSetGuard. It must live until the coroutine resumes.
+template <typename Guard>
+Awaitable<absl::Status> Reserve(const Guard& guard, DurationArg lasts,
+                                DurationArg timeout = absl::Seconds(5)) {
+  return Awaitable<absl::Status>(
+      [&guard, lasts, timeout](auto done) { guard.Reserve(lasts, timeout, std::move(done)); });
+}
+
 // Takes permits of `semaphore`.
 inline Awaitable<absl::StatusOr<LockGuard>> Acquire(Semaphore semaphore,
                                                     AcquireOptions options = {}) {

@@ -318,6 +318,11 @@ typedef struct tenure_lock_options {
   // The lock covers one block of the calling thread's code, as in C++'s WithLock; false.
   // tenure_shutdown then waits until you have released it.
   bool scoped;
+  // The id for tenure_guard_reserve. If the lock is reserved under it already, this call goes ahead
+  // of the queue. For exclusive locks only.
+  tenure_slice reservation;
+  // Fails with TENURE_NOT_FOUND unless the lock is still reserved under that id; false.
+  bool must_be_reserved;
 } tenure_lock_options;
 void tenure_lock_options_init(tenure_lock_options* options, size_t size);
 
@@ -332,6 +337,13 @@ tenure_code tenure_lock(tenure_coordinator* coordinator, tenure_slice name,
 //   TENURE_NOT_FOUND          The lock had been lost
 //   TENURE_DEADLINE_EXCEEDED  No answer came. The release goes on in the background
 tenure_code tenure_unlock(tenure_guard* guard, int64_t timeout_ms, tenure_error** error);
+// For the next `lasts_ms`, at most 24 hours, the lock is granted only to calls that name the
+// guard's `reservation`, or to nobody if it has none. That outlives the guard and its process. Zero
+// ends the reservation (docs/use/locks.md, Reservations). Cost and errors are those of
+// tenure_unlock.
+//   TENURE_UNIMPLEMENTED  The backend has no reservations, or the machine version is below 7
+tenure_code tenure_guard_reserve(tenure_guard* guard, int64_t lasts_ms, int64_t timeout_ms,
+                                 tenure_error** error);
 
 // The holders of a lock: none, one, or the first 100 readers by token.
 typedef struct tenure_holders tenure_holders;
@@ -627,6 +639,8 @@ tenure_code tenure_lock_start(tenure_coordinator* coordinator, tenure_slice name
                               tenure_error** error);
 tenure_code tenure_unlock_start(tenure_guard* guard, int64_t timeout_ms, tenure_call** call,
                                 tenure_error** error);
+tenure_code tenure_guard_reserve_start(tenure_guard* guard, int64_t lasts_ms, int64_t timeout_ms,
+                                       tenure_call** call, tenure_error** error);
 tenure_code tenure_get_holders_start(tenure_coordinator* coordinator, tenure_slice name,
                                      int64_t timeout_ms, tenure_call** call, tenure_error** error);
 tenure_code tenure_get_leader_start(tenure_coordinator* coordinator, tenure_slice election,

@@ -332,6 +332,11 @@ class LockGuard : public Guard {
     return *this;
   }
 
+  // For the next `lasts`, the lock is granted only to calls with this guard's `reservation`. Zero
+  // ends that. See tenure_guard_reserve.
+  Status Reserve(Duration lasts, Duration timeout = kDefaultTimeout) const {
+    return internal::Call(tenure_guard_reserve, owned_.get(), lasts.ms(), timeout.ms());
+  }
   // Releases the lock, and waits for the answer. TENURE_NOT_FOUND: the lock had been lost.
   Status Unlock(Duration timeout = kDefaultTimeout) {
     return internal::Call(tenure_unlock, owned_.get(), timeout.ms());
@@ -452,6 +457,8 @@ struct LockOptions {
   std::string owner = {};  // by default, each thread is an owner of its own
   Duration lock_delay = std::chrono::seconds(0);
   Duration hold_limit = kForever;
+  std::string reservation = {};
+  bool must_be_reserved = false;
 };
 
 struct ExecuteOptions {
@@ -751,6 +758,8 @@ class Coordinator {
     given.owner = internal::Slice(owner);
     given.lock_delay_ms = options.lock_delay.ms();
     given.hold_limit_ms = internal::HoldLimitMs(options.hold_limit);
+    given.reservation = internal::Slice(options.reservation);
+    given.must_be_reserved = options.must_be_reserved;
     tenure_guard* guard = nullptr;
     Status status = internal::Call(tenure_lock, get(), internal::Slice(name), &given, &guard);
     if (!status.ok()) return status;

@@ -34,8 +34,8 @@ enum class ErrorKind { kNone, kRefused, kRetrySafe, kUncertain };
 // The kind of `status`, by its code as above; kNone for an OK status.
 ErrorKind KindOf(const absl::Status& status);
 
-// How long an overloaded cluster asks the caller to wait before a retry. Zero if `status` has no
-// such hint.
+// How long an overloaded cluster asks the caller to wait before a retry, or how long a lock stays
+// reserved. Zero if `status` has no such hint.
 absl::Duration RetryAfter(const absl::Status& status);
 // Returns `status` with the delay `after` attached, for RetryAfter to read. A delay of zero or less
 // attaches no hint.

@@ -49,6 +49,10 @@ enum class HistoryEvent : std::uint8_t {
   kStalled = 13,
   kMembersChanged = 14,  // a member joined, left, moved, or returned without its data
   kSettingChanged = 15,  // a limit, a quota, the history's settings, the machine version, or init
+
+  // ---- Reservations. An expiry has no record.
+  kReserved = 16,           // the holder has set or ended one; an ordinary record
+  kReservationBroken = 17,  // by an administrator
 };
 
 // The names that `tenure history` prints, such as "lock" and "taken_over". "unknown" for a value of

@@ -16,8 +16,8 @@ namespace tenure::groups_internal {
 
 // The total of the semaphore `members`.
 inline constexpr std::uint64_t kWeightsTotal = 1'000'000;
-// The total of the semaphore `size` is this plus the number of partitions. A semaphore in use
-// refuses another total, so the cluster itself refuses a member that disagrees.
+// The total of the semaphore `size` is this plus the number of partitions. While it is in use,
+// it refuses another total, so the cluster itself refuses a member that disagrees.
 inline constexpr std::uint64_t kSizeBase = 100'000;
 
 class GroupNames {

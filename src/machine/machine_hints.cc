@@ -41,7 +41,7 @@ void Machine::AddHints(const Operation& blocked, std::vector<Hint>* hints) const
   } else if (const auto* const all = std::get_if<AcquireAll>(&blocked)) {
     for (const LockInSet& part : all->locks) {
       const Lock* const lock = find(part.name);
-      if (lock != nullptr && !lock->Free(part.mode, 0)) AddHolders(lock, hints);
+      if (lock != nullptr && !lock->Free(part.mode, 0, 0)) AddHolders(lock, hints);
     }
   }
 }

@@ -33,6 +33,9 @@ class Hasher {
   void Add(const WaitingOwner& waiting) const {
     (*this)(waiting.session, waiting.owner, waiting.lock);
   }
+  void Add(const Hindrance& hindrance) const {
+    if (hindrance.kind != Hindrance::Kind::kNone) (*this)(hindrance.kind, hindrance.lock);
+  }
   void Add(const Change& change) const {
     (*this)(change.revision, change.kind, change.token, change.session, change.value);
     for (const LockHolder& holder : change.shared_by) Add(holder.token);
@@ -64,17 +67,21 @@ struct ResultHasher {
     add(r.ahead, r.holder.token, r.held_back_ns);
     add.Unless(std::string(), r.name);
     add.Unless(Revision{0}, r.delay);
+    add(r.hindrance);
   }
   void operator()(const LockHeld& r) const {
     add(r.waiting, r.holder.token, r.held_back_ns);
     add.Unless(std::string(), r.name);
     add.Unless(Revision{0}, r.delay);
+    add(r.hindrance);
   }
+  void operator()(const WaitCancelled& r) const { add(r.hindrance); }
   void operator()(const Deadlock& r) const { add(r.cycle); }
   void operator()(const AttemptStarted& r) const { add(r.token, r.attempts, r.point); }
   void operator()(const AttemptInProgress& r) const {
     add(r.holder.token, r.ends_in_ns, r.ahead, r.held_back_ns);
     add.Unless(Revision{0}, r.delay);
+    add(r.hindrance);
   }
   void operator()(const OperationDone& r) const { add(r.failed, r.expires_in_ns, r.response); }
   void operator()(const AttemptExtended& r) const { add(r.ends_in_ns); }
@@ -90,7 +97,7 @@ struct BodyHasher {
   void operator()(const LockGrantedEvent& e) const {
     add(e.acquire, e.token, e.name, e.fences, e.seats);
   }
-  void operator()(const WaitEndedEvent& e) const { add(e.acquire, e.reason, e.name); }
+  void operator()(const WaitEndedEvent& e) const { add(e.acquire, e.reason, e.name, e.hindrance); }
   // Does not hash the event's `by` text. After a break, BreakLock has already hashed that text.
   void operator()(const LockLostEvent& e) const { add(e.acquire, e.token, e.name); }
   void operator()(const ChangedEvent& e) const { add(e.observe, e.gap, e.name, e.change); }

@@ -44,6 +44,13 @@ bool IsWrite(const Operation& operation) {
 }
 
 std::uint32_t VersionFor(const Operation& operation) {
+  const auto names_reservation = [](const auto* asked) {
+    return asked != nullptr && (!asked->reservation.empty() || asked->must_be_reserved);
+  };
+  if (std::holds_alternative<ReserveLocks>(operation) ||
+      names_reservation(std::get_if<AcquireLock>(&operation)) ||
+      names_reservation(std::get_if<AcquireAll>(&operation)))
+    return 7;
   if (std::holds_alternative<WriteValue>(operation) ||
       std::holds_alternative<ReadValues>(operation))
     return 6;
@@ -93,6 +100,7 @@ bool IsReserved(const Operation& operation) {
   return std::holds_alternative<RenewSession>(operation) ||
          std::holds_alternative<ReleaseLock>(operation) ||
          std::holds_alternative<Downgrade>(operation) ||
+         std::holds_alternative<ReserveLocks>(operation) ||
          std::holds_alternative<BreakLock>(operation) ||
          std::holds_alternative<Resign>(operation) || std::holds_alternative<HandOver>(operation) ||
          std::holds_alternative<Checkpoint>(operation) ||

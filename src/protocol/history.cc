@@ -14,11 +14,13 @@ const char* HistoryName(HistorySubject subject) {
 }
 
 const char* HistoryName(HistoryEvent event) {
-  constexpr const char* kNames[] = {
-      "granted",        "released",   "handed_over",       "closed",         "expired", "lapsed",
-      "broken",         "taken_over", "ended_by_recovery", "delay_ended",    "started", "recovered",
-      "leader_elected", "stalled",    "members_changed",   "setting_changed"};
-  static_assert(std::size(kNames) == std::to_underlying(HistoryEvent::kSettingChanged) + 1);
+  constexpr const char* kNames[] = {"granted",         "released",   "handed_over",
+                                    "closed",          "expired",    "lapsed",
+                                    "broken",          "taken_over", "ended_by_recovery",
+                                    "delay_ended",     "started",    "recovered",
+                                    "leader_elected",  "stalled",    "members_changed",
+                                    "setting_changed", "reserved",   "reservation_broken"};
+  static_assert(std::size(kNames) == std::to_underlying(HistoryEvent::kReservationBroken) + 1);
   const auto index = static_cast<std::size_t>(event);
   return index < std::size(kNames) ? kNames[index] : "unknown";
 }

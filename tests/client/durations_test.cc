@@ -213,6 +213,10 @@ constexpr Row kRows[] = {
    [](Scene& s) { return s.c.election("e").Campaign()->Proclaim("v", s.Edge()); }},
   {"Leadership::Resign(timeout)", kTimeout,
    [](Scene& s) { return s.c.election("e").Campaign()->Resign(s.Edge()); }},
+  {"LockGuard::Reserve(lasts)", kDelay,
+   [](Scene& s) { return s.c.mutex("a").Lock()->Reserve(s.Edge()); }},
+  {"LockGuard::Reserve(timeout)", kTimeout,
+   [](Scene& s) { return s.c.mutex("a").Lock()->Reserve(absl::Minutes(1), s.Edge()); }},
   {"LockGuard::Unlock(timeout)", kTimeout,
    [](Scene& s) { return s.c.mutex("a").Lock()->Unlock(s.Edge()); }},
   {"LockSetGuard::Unlock(timeout)", kTimeout,
@@ -587,6 +591,9 @@ constexpr const char* kElsewhere[] = {
     // Only passed on to the same function as LockGuard::Extend's
     "LockSetGuard::Extend(at_least)", "StdLockable::Extend(at_least)",
     "Leadership::Extend(at_least)", "Elector::Extend(at_least)", "Partition::Extend(at_least)",
+    // Only passed on to the same function as LockGuard::Reserve's
+    "LockSetGuard::Reserve(lasts)", "LockSetGuard::Reserve(timeout)", "Reserve(lasts)",
+    "Reserve(timeout)",
     // Only passed on as the option `wait`
     "Mutex::TryLockFor(wait)", "SharedMutex::TryLockFor(wait)",
     "SharedMutex::TryLockSharedFor(wait)", "Semaphore::TryAcquireFor(wait)",

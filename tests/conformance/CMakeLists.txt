@@ -1,8 +1,8 @@
 # The suite that every backend must pass. Each backend instantiates it in its own file.
 tenure_test(conformance_test
   SOURCES adapters.cc answers.cc breaks.cc clocks.cc cluster.cc elections.cc failures.cc forms.cc
-    idempotency.cc kept.cc local_test.cc locks.cc member_test.cc once.cc prefixes.cc restarts.cc sessions.cc sets.cc
-    shares.cc standard_mutexes.cc time.cc unreliable.cc values.cc
+    idempotency.cc kept.cc local_test.cc locks.cc member_test.cc once.cc prefixes.cc reservations.cc restarts.cc
+    sessions.cc sets.cc shares.cc standard_mutexes.cc time.cc unreliable.cc values.cc
   DEPS tenure_local tenure_member tenure_storage tenure_transport
   MAIN CLOCK SHARDS 16 ALONE Thousand
   # The runs with a sanitizer still cover a client on a follower, and a remote cluster whose leader dies.

@@ -35,6 +35,7 @@
 #include "tests/support/awaited.h"
 #include "tests/support/missing.h"
 #include "tests/support/patience.h"
+#include "tests/support/status.h"
 
 namespace tenure::conformance {
 
@@ -45,13 +46,14 @@ inline constexpr std::int64_t kTtlNs = std::int64_t{kPatienceSeconds} * 1'000'00
 
 // Optional features of a backend under test.
 enum class Capability {
-  kLeaderKill,  // clients survive the death of the cluster's leader
-  kLeaderCut,   // the leader can be partitioned from the others, and rejoin
-  kOutage,      // the whole cluster can become unreachable while clients keep running
-  kRestart,     // the whole cluster can restart without its data
-  kSteady,      // no member is killed during a test, so answers come at once
-  kDeadlocks,   // deadlocks are detected
-  kHints,       // LockGuard::contended() fires
+  kLeaderKill,    // clients survive the death of the cluster's leader
+  kLeaderCut,     // the leader can be partitioned from the others, and rejoin
+  kOutage,        // the whole cluster can become unreachable while clients keep running
+  kRestart,       // the whole cluster can restart without its data
+  kSteady,        // no member is killed during a test, so answers come at once
+  kDeadlocks,     // deadlocks are detected
+  kReservations,  // also semaphores with different totals
+  kHints,         // LockGuard::contended() fires
   // The state machine itself keeps the last 32 changes, so an observer gets all of them at once.
   // Without this, they come from a watch, a moment later and from further back.
   kOwnChanges,
@@ -155,6 +157,7 @@ class ConformanceWithLeaderCut : public Conformance {};
 class ConformanceWithOutage : public Conformance {};
 class ConformanceWithRestart : public Conformance {};
 class ConformanceWithDeadlocks : public Conformance {};
+class ConformanceWithReservations : public Conformance {};
 class ConformanceWithHints : public Conformance {};
 class ConformanceWithOwnChanges : public Conformance {};
 class ConformanceWithHintsAndFailover : public Conformance {};
@@ -165,19 +168,28 @@ class ConformanceWithHintsAndFailover : public Conformance {};
                            BackendCase::Name)
 
 // Registers each test for those of the given BackendCases that can run it.
-#define INSTANTIATE_CONFORMANCE(prefix, ...)                                       \
-  INSTANTIATE_TEST_SUITE_P(prefix, Conformance, ::testing::Values(__VA_ARGS__),    \
-                           BackendCase::Name);                                     \
-  INSTANTIATE_WITH(kSteady, prefix, SteadyConformance, {__VA_ARGS__});             \
-  INSTANTIATE_WITH(kLeaderKill, prefix, ConformanceWithLeaderKill, {__VA_ARGS__}); \
-  INSTANTIATE_WITH(kLeaderCut, prefix, ConformanceWithLeaderCut, {__VA_ARGS__});   \
-  INSTANTIATE_WITH(kOutage, prefix, ConformanceWithOutage, {__VA_ARGS__});         \
-  INSTANTIATE_WITH(kRestart, prefix, ConformanceWithRestart, {__VA_ARGS__});       \
-  INSTANTIATE_WITH(kDeadlocks, prefix, ConformanceWithDeadlocks, {__VA_ARGS__});   \
-  INSTANTIATE_WITH(kHints, prefix, ConformanceWithHints, {__VA_ARGS__});           \
-  INSTANTIATE_WITH(kOwnChanges, prefix, ConformanceWithOwnChanges, {__VA_ARGS__}); \
-  INSTANTIATE_WITH(kHints, prefix, ConformanceWithHintsAndFailover,                \
+#define INSTANTIATE_CONFORMANCE(prefix, ...)                                           \
+  INSTANTIATE_TEST_SUITE_P(prefix, Conformance, ::testing::Values(__VA_ARGS__),        \
+                           BackendCase::Name);                                         \
+  INSTANTIATE_WITH(kSteady, prefix, SteadyConformance, {__VA_ARGS__});                 \
+  INSTANTIATE_WITH(kLeaderKill, prefix, ConformanceWithLeaderKill, {__VA_ARGS__});     \
+  INSTANTIATE_WITH(kLeaderCut, prefix, ConformanceWithLeaderCut, {__VA_ARGS__});       \
+  INSTANTIATE_WITH(kOutage, prefix, ConformanceWithOutage, {__VA_ARGS__});             \
+  INSTANTIATE_WITH(kRestart, prefix, ConformanceWithRestart, {__VA_ARGS__});           \
+  INSTANTIATE_WITH(kDeadlocks, prefix, ConformanceWithDeadlocks, {__VA_ARGS__});       \
+  INSTANTIATE_WITH(kReservations, prefix, ConformanceWithReservations, {__VA_ARGS__}); \
+  INSTANTIATE_WITH(kHints, prefix, ConformanceWithHints, {__VA_ARGS__});               \
+  INSTANTIATE_WITH(kOwnChanges, prefix, ConformanceWithOwnChanges, {__VA_ARGS__});     \
+  INSTANTIATE_WITH(kHints, prefix, ConformanceWithHintsAndFailover,                    \
                    WithAnyOf({Capability::kLeaderKill, Capability::kLeaderCut}, {__VA_ARGS__}))
+
+inline void AwaitWaiters(Coordinator& coordinator, const std::string& name, std::size_t count) {
+  for (;;) {
+    const auto seen = coordinator.mutex(name).Inspect(kPatience);
+    ASSERT_OK(seen);
+    if (seen->waiting == count) return;
+  }
+}
 
 // A fire-and-forget coroutine that starts at once.
 struct Detached {

@@ -135,7 +135,8 @@ std::unique_ptr<BackendFixture> LeaderFails(Elections elections) {
 
 BackendCase EtcdCase(std::string name, decltype(BackendCase::make) make,
                      std::vector<Capability> lacks) {
-  lacks.insert(lacks.end(), {Capability::kDeadlocks, Capability::kHints, Capability::kOwnChanges});
+  lacks.insert(lacks.end(), {Capability::kDeadlocks, Capability::kReservations, Capability::kHints,
+                             Capability::kOwnChanges});
   return {std::move(name), make, std::move(lacks),
           etcd::EtcdCluster::IsInstalled()
               ? ""

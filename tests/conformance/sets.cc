@@ -23,14 +23,6 @@ using Set = absl::StatusOr<LockSetGuard>;
 using ::testing::HasSubstr;
 
 // Waits until the lock has `count` waiters.
-void AwaitWaiters(Coordinator& coordinator, const std::string& name, std::size_t count) {
-  for (;;) {
-    const auto seen = coordinator.mutex(name).Inspect(kPatience);
-    ASSERT_OK(seen);
-    if (seen->waiting == count) return;
-  }
-}
-
 TEST_P(Conformance, AcquireAllTakesAllLocksOrNone) {
   Guard b = two().mutex("b").Lock({.wait = kPatience});
   ASSERT_OK(b);

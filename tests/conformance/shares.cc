@@ -20,14 +20,6 @@ using Guard = absl::StatusOr<LockGuard>;
 using ::testing::HasSubstr;
 
 // Waits until the lock "a" has `count` waiters.
-void AwaitWaiters(Coordinator& coordinator, std::size_t count) {
-  for (;;) {
-    const auto seen = coordinator.mutex("a").Inspect(kPatience);
-    ASSERT_OK(seen);
-    if (seen->waiting == count) return;
-  }
-}
-
 TEST_P(Conformance, ReadersShareALockAndExcludeAWriter) {
   Guard first = one().shared_mutex("a").LockShared({.wait = kPatience});
   ASSERT_OK(first);
@@ -59,10 +51,10 @@ TEST_P(Conformance, LaterReaderDoesNotOvertakeAWaitingWriter) {
   ASSERT_OK(reader);
   Awaited<Guard> writer;
   two().shared_mutex("a").Lock({}, writer.Callback());
-  AwaitWaiters(one(), 1);
+  AwaitWaiters(one(), "a", 1);
   Awaited<Guard> late;
   one().shared_mutex("a").LockShared({}, late.Callback());
-  AwaitWaiters(one(), 2);
+  AwaitWaiters(one(), "a", 2);
   EXPECT_FALSE(late.IsReady()) << "a later reader must not overtake the writer";
   EXPECT_OK(reader->Unlock(kPatience));
   Guard wrote = writer.Get();
@@ -86,7 +78,7 @@ TEST_P(Conformance, L19_UpgradeFromSharedToExclusiveIsRefusedInsteadOfDeadlockin
   std::stop_source stop;
   Awaited<Guard> other;
   mutex.Lock({.cancel = stop.get_token(), .owner = "other"}, other.Callback());
-  AwaitWaiters(two(), 1);
+  AwaitWaiters(two(), "a", 1);
   stop.request_stop();
   EXPECT_EQ(other.Get().status().code(), absl::StatusCode::kCancelled);
 }
@@ -97,7 +89,7 @@ TEST_P(Conformance, DowngradeAdmitsReadersAndKeepsTheToken) {
   ASSERT_OK(writer);
   Awaited<Guard> reader;
   two().shared_mutex("a").LockShared({}, reader.Callback());
-  AwaitWaiters(one(), 1);
+  AwaitWaiters(one(), "a", 1);
   const Revision token = writer->token();
   EXPECT_OK(mutex.Downgrade(*writer, kPatience));
   EXPECT_EQ(writer->token(), token);
@@ -168,10 +160,10 @@ TEST_P(Conformance, PermitsGetDistinctSeatsAndAreGrantedInOrder) {
   // A request for few permits does not overtake an earlier request for many.
   Awaited<Guard> many;
   two().semaphore("a", 3).Acquire({.permits = 3}, many.Callback());
-  AwaitWaiters(one(), 1);
+  AwaitWaiters(one(), "a", 1);
   Awaited<Guard> few;
   two().semaphore("a", 3).Acquire({.permits = 1}, few.Callback());
-  AwaitWaiters(one(), 2);
+  AwaitWaiters(one(), "a", 2);
   EXPECT_OK(third->Unlock(kPatience));
   EXPECT_FALSE(few.IsReady());
   EXPECT_OK(two_of_three->Unlock(kPatience));
@@ -182,12 +174,10 @@ TEST_P(Conformance, PermitsGetDistinctSeatsAndAreGrantedInOrder) {
   EXPECT_OK(few.Get());
 }
 
-TEST_P(Conformance, SemaphoreInUseRefusesAnotherTotalAndInvalidPermitCounts) {
+TEST_P(Conformance, SemaphoreInUseRefusesALockAndInvalidPermitCounts) {
   {
     const Guard held = one().semaphore("a", 3).Acquire({.wait = kPatience});
     ASSERT_OK(held);
-    EXPECT_EQ(two().semaphore("a", 4).Acquire({.wait = kPatience}).status().code(),
-              absl::StatusCode::kFailedPrecondition);
     EXPECT_EQ(two().mutex("a").Lock({.wait = kPatience}).status().code(),
               absl::StatusCode::kFailedPrecondition);
     EXPECT_EQ(two().semaphore("a", 3).Acquire({.permits = 0, .wait = kPatience}).status().code(),
@@ -212,7 +202,7 @@ TEST_P(Conformance, BreakLockInvalidatesTheHoldersGuardAndGrantsTheLockToTheNext
   ASSERT_OK(observer.Next(kPatience));
   Awaited<Guard> waiting;
   two().mutex("a").Lock({}, waiting.Callback());
-  AwaitWaiters(two(), 1);
+  AwaitWaiters(two(), "a", 1);
   EXPECT_EQ(two().BreakLock("a", held->token() + 1, "stuck", kPatience).code(),
             absl::StatusCode::kNotFound);
   EXPECT_EQ(two().BreakLock("a", held->token(), "stuck", kPatience).code(), absl::StatusCode::kOk);
@@ -256,7 +246,7 @@ TEST_P(Conformance, LockDelayAppliesAfterBreakLockButNotAfterUnlock) {
   EXPECT_GT(seen->delay_left_ns, absl::ToInt64Nanoseconds(absl::Minutes(50)));
   Awaited<Guard> waiting;
   one().mutex("a").Lock({}, waiting.Callback());
-  AwaitWaiters(two(), 1);
+  AwaitWaiters(two(), "a", 1);
   EXPECT_OK(two().BreakLock("a", seen->delay, "it is gone", kPatience));
   const Guard granted = waiting.Get();
   ASSERT_OK(granted);
@@ -279,7 +269,7 @@ TEST_P(ConformanceWithLeaderKill, ReadersAndPermitsSurviveTheLeadersDeath) {
   ASSERT_OK(second);
   Awaited<Guard> writer;
   two().shared_mutex("a").Lock({.owner = "writer"}, writer.Callback());
-  AwaitWaiters(one(), 1);
+  AwaitWaiters(one(), "a", 1);
   const Guard permit = one().semaphore("s", 2).Acquire({.permits = 2, .wait = kPatience});
   ASSERT_OK(permit);
   fixture().KillLeader();

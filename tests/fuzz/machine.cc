@@ -68,7 +68,7 @@ void ReadCommand(absl::string_view bytes) {
   (void)machine::DecodeHint(bytes);
 }
 
-// Even seeds use the newest machine version, so their logs also observe prefixes.
+// Even seeds use the newest machine version, so their logs also observe prefixes and reserve.
 machine::Genesis GenesisOfSeed(int seed) {
   machine::Genesis genesis = machine::TightGenesis(3);
   if (seed % 2 == 0) genesis.machine_version = kNewestMachineVersion;

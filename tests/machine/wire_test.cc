@@ -91,7 +91,6 @@ class Filler {
   void Fill(codec::IfRecorded<T>& field) {
     if (random_() % 2 == 0) return;
     Fill(field.value);
-    field.value.revision |= 1;
   }
   template <typename R>
   void Fill(codec::IfPresent<R>& field) {

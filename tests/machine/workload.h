@@ -29,7 +29,8 @@ struct Entry {
 class Workload {
  public:
   // If `shares` is true, the workload also has commands that Model does not support, such as shared
-  // locks. From the machine `version` 3 on, it also observes prefixes, and from 6 on it has values.
+  // locks. From the machine `version` 3 on, it also observes prefixes, from 6 on it has values, and
+  // from 7 on reservations and several totals.
   Workload(std::uint32_t seed, const std::map<Revision, Model::GrantId>* grants,
            bool shares = false, std::uint32_t version = 1)
       : random_(seed), grants_(grants), shares_(shares), version_(version) {}
@@ -134,6 +135,7 @@ class Workload {
   }
 
   Operation DrawOperation(const Client& client, Sequence sequence) {
+    if (version_ >= kReservationsVersion && Chance(15)) return DrawReservations();
     if (version_ >= kValuesVersion && Chance(12)) return DrawValues();
     if (version_ >= 3 && Chance(8)) return DrawPrefixObserver();
     if (shares_ && Chance(25)) return DrawShares();
@@ -178,6 +180,26 @@ class Workload {
     const char* const prefix = prefixes[Below(5)];
     return Observe{ObjectKind::kLock, prefix, DrawAfter(), /*by_prefix=*/true};
   }
+  Operation DrawReservations() {
+    const std::string id = Chance(80) ? "x" : Chance(50) ? "y" : "";
+    const bool must_be_reserved = Chance(30);
+    if (Chance(50) && !names_.empty()) {
+      const auto& [token, name] = *names_.rbegin();
+      return ReserveLocks{{name}, token, id, static_cast<std::int64_t>(Below(3000)) * kMillisecond};
+    }
+    const std::string name = DrawName();
+    const std::int64_t wait_ns = DrawWait();
+    if (Chance(60)) {
+      return AcquireLock{.name = name,
+                         .wait_ns = wait_ns,
+                         .reservation = id,
+                         .must_be_reserved = must_be_reserved};
+    }
+    return AcquireAll{.locks = {{name}, {DrawName()}},
+                      .wait_ns = wait_ns,
+                      .reservation = id,
+                      .must_be_reserved = must_be_reserved};
+  }
   Operation DrawValues() {
     const std::string name = absl::StrCat("lock", Below(3));  // locks have the same names
     if (Chance(35)) return Observe{ObjectKind::kValue, name, DrawAfter()};
@@ -205,7 +227,7 @@ class Workload {
       acquire.mode = Chance(70) ? LockMode::kShared : LockMode::kExclusive;
       if (acquire.name == "sh2") acquire.mode = LockMode::kPermits;
       if (acquire.mode == LockMode::kPermits) {
-        acquire.total = 5;
+        acquire.total = version_ >= kMixedTotalsVersion ? 3 + Below(3) : 5;
         acquire.permits = 1 + Below(3);
       } else if (acquire.mode == LockMode::kExclusive && Chance(50)) {
         acquire.delay_ns = static_cast<std::int64_t>(Below(2000)) * kMillisecond;

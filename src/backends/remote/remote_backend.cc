@@ -106,7 +106,9 @@ class RemoteBackend final : public BackendOfMembers {
   absl::Status Trouble() override { return engine_->last_error(); }
   Instant LeaderHeardAt() override { return engine_->LeaderHeardAt(); }
   Loop& loop() override { return *loop_; }
-  BackendFeatures features() const override { return {.shared_values = true}; }
+  BackendFeatures features() const override {
+    return {.shared_values = true, .reservations = true};
+  }
 
   void Settle() override {
     SendParked();

@@ -86,6 +86,16 @@ class HandleCore {
                            "this backend has no shared values: use a Tenure cluster or etcd"));
     return true;
   }
+  // The same for reservations. A user's backend would ignore their fields.
+  template <typename Done>
+  bool RefusesReservations(Done& done) const {
+    if (Refuses(done)) return true;
+    if (backend().features().reservations) return false;
+    callbacks().Refuse(
+        std::move(done),
+        absl::UnimplementedError("this backend has no reservations: use a Tenure cluster"));
+    return true;
+  }
   Backend& backend() const {
     return session_ != nullptr ? session_->backend() : coordinator_->backend();
   }
@@ -143,6 +153,11 @@ class HandleCore {
 // Logs once if a callback makes a blocking call on the in-process backend `memory:`. That backend
 // runs callbacks on the caller's thread, so the call works there, but would fail on a cluster.
 void WarnOfBlockingInCallback(Backend& backend, const SessionGroup& group);
+
+// For LockOptions and AcquireAllOptions.
+bool NamesReservation(const auto& options) {
+  return !options.reservation.empty() || options.must_be_reserved;
+}
 
 template <typename T>
 using Result = std::conditional_t<std::is_void_v<T>, absl::Status, absl::StatusOr<T>>;

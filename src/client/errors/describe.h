@@ -62,6 +62,8 @@ bool IsOverload(const absl::Status& status);
 // Describes why no new attempt at an idempotency key can start, such as "it is being run by host-3
 // (session 7340041, token 1841) for 12.4 s; 3 waiters ahead of you".
 std::string DescribeAttempt(const AttemptInProgress& progress);
+// Empty if there is none, or it is of a later release.
+std::string DescribeHindrance(const Hindrance& hindrance);
 
 // The status of a revoked grant, such as "invoices/42 was broken by root@ops (session 7340041): it
 // is stuck". `what` is put before `name`. `by` is the text after "was", as stored in BreakRecord.

@@ -8,7 +8,7 @@
 namespace tenure::client_internal {
 namespace {
 
-// Checks delay_ns, deadline_ns and retention_ns in any command type that has a field of that name.
+// Checks delay_ns, lasts_ns, deadline_ns and retention_ns in any command that has such a field.
 template <typename T>
 absl::Status CheckFields(const T& command) {
   if constexpr (requires { command.delay_ns; }) {
@@ -17,6 +17,10 @@ absl::Status CheckFields(const T& command) {
       return absl::InvalidArgumentError(
           "a lock_delay must be between zero (no delay) and one hour");
     }
+  }
+  if constexpr (requires { command.lasts_ns; }) {
+    if (command.lasts_ns < 0 || absl::Nanoseconds(command.lasts_ns) > absl::Hours(24))
+      return absl::InvalidArgumentError("a reservation lasts from zero to 24 hours");
   }
   if constexpr (requires { command.deadline_ns; }) {
     if (command.deadline_ns <= 0) {

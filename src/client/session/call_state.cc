@@ -18,6 +18,11 @@ bool MayBeOvertaken(const Operation& change) {
          std::holds_alternative<CancelWait>(change) || std::holds_alternative<Proclaim>(change);
 }
 
+bool IsOwnHolderOrDelay(const Hindrance& hindrance) {
+  return !hindrance.is_indirect &&
+         (hindrance.kind == Hindrance::Kind::kHeld || hindrance.kind == Hindrance::Kind::kDelayed);
+}
+
 }  // namespace
 
 bool IsWait(const Operation& operation) {
@@ -60,6 +65,13 @@ absl::Status CallState::ErrorAtTimeout(bool is_silent, const absl::Status& troub
 }
 
 absl::Status CallState::ErrorAfterFailure(const absl::Status& why) const {
+  // An older member's own message speaks of "this program".
+  if (absl::IsUnimplemented(why) && VersionFor(operation()) == 7) {
+    return absl::UnimplementedError(absl::StrCat(
+        "the cluster has no reservations yet: upgrade all members, and end a hold of the machine "
+        "version. A member says: ",
+        why.message()));
+  }
   if (KindOf(why) == ErrorKind::kRefused) return why;
   if (is_wait)
     return NoAnswerStatus(NameOf(operation()), std::min(total_timeout(), kTryTimeout), why);
@@ -69,6 +81,22 @@ absl::Status CallState::ErrorAfterFailure(const absl::Status& why) const {
 absl::Status CallState::ErrorAfterSessionEnd(const absl::Status& why) const {
   if (is_wait) return why;
   return sequence() == 0 ? NotDoneStatus(operation(), why) : UncertainStatus(operation(), why);
+}
+
+void CallState::NoteHindrance(const absl::StatusOr<Reply>& end) {
+  // An answered caller reads `queued` without the mutex.
+  if (!end.ok() || queued == nullptr || caller == Caller::kAnswered) return;
+  const auto* const left = std::get_if<WaitCancelled>(&end->result);
+  if (left == nullptr || left->hindrance.kind == Hindrance::Kind::kNone) return;
+  Reply latest = *queued;
+  auto* const lock = std::get_if<LockQueued>(&latest.result);
+  auto* const attempt = std::get_if<AttemptInProgress>(&latest.result);
+  if (lock == nullptr && attempt == nullptr) return;
+  Hindrance& known = lock != nullptr ? lock->hindrance : attempt->hindrance;
+  // A reply without a hindrance has described the lock's own holder or delay in more detail.
+  if (known.kind == Hindrance::Kind::kNone && IsOwnHolderOrDelay(left->hindrance)) return;
+  known = left->hindrance;
+  queued = std::make_shared<const Reply>(std::move(latest));
 }
 
 absl::StatusOr<Reply> CallState::ErrorOrQueued(absl::Status error) const {

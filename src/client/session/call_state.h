@@ -89,6 +89,8 @@ struct CallState {
   absl::Status ErrorAfterFailure(const absl::Status& why) const;
   // The caller's error if the session ends with `why` before the answer.
   absl::Status ErrorAfterSessionEnd(const absl::Status& why) const;
+  // If `end` says why the wait has failed, `queued` takes that over.
+  void NoteHindrance(const absl::StatusOr<Reply>& end);
   // `error`, or `queued` if `error` is OK.
   absl::StatusOr<Reply> ErrorOrQueued(absl::Status error) const;
 

@@ -246,6 +246,7 @@ void CallTable::OnAnswerToSent(const CallPtr& call, absl::StatusOr<Reply>& answe
   if (call->undoes == nullptr) return;
   if (std::holds_alternative<CancelWait>(call->operation())) {
     answer.ok() ? Finish(*call->undoes, actions) : CountDoubt(*call->undoes);
+    call->undoes->NoteHindrance(answer);
     SettleLateGrant(call->undoes, answer, actions);
   }
   EndUndo(*call, actions);
@@ -254,6 +255,7 @@ void CallTable::OnAnswerToSent(const CallPtr& call, absl::StatusOr<Reply>& answe
 CallActions CallTable::OnWaitEnded(const CallPtr& wait, const absl::StatusOr<Reply>& reply) {
   Require(wait->is_wait && IsOpen(*wait), "an event ends only an open wait");
   CallActions actions;
+  wait->NoteHindrance(reply);
   if (wait->stage == Stage::kCancelling) {
     SettleLateGrant(wait, reply, actions);  // it stays open until its cancel is answered
   } else {

@@ -1,5 +1,6 @@
 #include "client/session/lock_scope.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <variant>
 
@@ -42,12 +43,13 @@ bool LockScope::Shares(const Backend& backend, absl::string_view name) const {
 }
 
 bool LockScope::BlocksPermits(const Backend& backend, const AcquireLock& wanted) const {
-  std::uint64_t held = 0;
+  std::uint64_t held = 0, total = wanted.total;
   for (const LockScope* scope = this; scope != nullptr; scope = scope->outer_) {
     if (scope->mode_ != LockMode::kPermits || !scope->Holds(backend, wanted.name)) continue;
     for (const SeatRange& seats : scope->grant_.seats()) held += seats.count;
+    total = std::min(total, scope->grant_.total());
   }
-  return wanted.permits <= wanted.total && held > wanted.total - wanted.permits;
+  return wanted.permits <= wanted.total && held + wanted.permits > total;
 }
 
 absl::Status LockScope::CheckEndlessWait(const Backend& backend, const Operation& request) const {

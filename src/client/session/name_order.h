@@ -46,6 +46,8 @@ class NameOrder {
 
   // Checks the call's remaining names, and queues it at the first that is blocked. True if none is.
   bool Advance(const CallPtr& call);
+  void AddBlocker(const Operation& change);
+  void AdmitWaiting(std::size_t name, Visit admit);
 
   // By the hash of the name. A collision only orders more calls than necessary.
   std::map<std::size_t, Queue> queues_;

@@ -50,6 +50,8 @@ class Recorder {
   // `why` and `by` are as in Locks::End().
   void OnEnded(const Claim& hold, ChangeKind why, absl::string_view by);
   void OnDelayEnded(const Lock& lock, Revision token, absl::string_view by);
+  void OnReserved(const Claim& hold, std::int64_t lasts_ns);
+  void OnReservationBroken(const Lock& lock, absl::string_view by);  // before it ends
   void OnSessionEnded(const Session& session);
   void OnClusterEvent(HistoryEvent event, std::string reason);
 

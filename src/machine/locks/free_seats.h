@@ -14,7 +14,6 @@ namespace tenure::machine {
 // number of free ranges: at most the number of held ranges plus one.
 class FreeSeats {
  public:
-  FreeSeats() = default;
   // All `total` seats start out free.
   explicit FreeSeats(std::uint64_t total) {
     if (total != 0) ranges_.emplace(0, total);

@@ -165,6 +165,7 @@ class Rules : public Trial {
     has(features_.breaks, one_.BreakLock(name_ + "-b", 1, "test"), "BreakLock");
     has(features_.shared_values, one_.shared_value(name_).Erase({.timeout = timeout_}),
         "a shared value");
+    has(features_.reservations, lock("-v", {.reservation = "id"}), "a reservation");
     has(features_.members, one_.ListQuotas(timeout_).status(), "ListQuotas");
   }
 

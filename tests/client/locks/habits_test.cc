@@ -454,18 +454,18 @@ TEST_F(HabitsTest, ConflictsThatPassAreNotStored) {
       return guard.ok() ? Text("done") : guard.status();
     });
   };
-  const auto other_total = [&] { return client_.semaphore("s", 3).Acquire(); };
+  const auto as_lock = [&] { return client_.mutex("s").Lock(); };
   const auto upgrade = [&] { return client_.mutex("a").Lock(); };
   {
     const Guard permit = rival_.semaphore("s", 2).Acquire();
     const Guard share = client_.shared_mutex("a").LockShared();
-    for (const Text& refused : {execute("total", other_total), execute("share", upgrade)}) {
+    for (const Text& refused : {execute("kind", as_lock), execute("share", upgrade)}) {
       EXPECT_EQ(refused.status().code(), absl::StatusCode::kFailedPrecondition);
       EXPECT_TRUE(IsTransientConflict(refused.status()));
       EXPECT_FALSE(MayRetry(refused.status()));
     }
   }
-  EXPECT_OK(execute("total", other_total));
+  EXPECT_OK(execute("kind", as_lock));
   EXPECT_OK(execute("share", upgrade));
 }
 

@@ -80,6 +80,9 @@ TEST_F(LostRulesTest, SessionWithoutRulesCanRenewAndReleaseWhatItHolds) {
       .kind = RequestKind::kListen, .session = session.id, .key = session.key};
   EXPECT_EQ(client->Await(client->Send(listen)).refusal, Refusal::kNone);
   EXPECT_EQ(client->AwaitReply(client->Write(session.Renew(1))).code, ReplyCode::kOk);
+  Command reserve = Next(session, ReserveLocks{{"l"}, lock, "id", 1'000'000'000});
+  reserve.machine_version = VersionFor(reserve.operation);
+  EXPECT_EQ(client->Await(client->Write(reserve)).refusal, Refusal::kDenied);
   for (const Operation& operation :
        std::vector<Operation>{Downgrade{"l", lock}, ReleaseLock{"l", lock}, Resign{"e", term},
                               Extend{"", "k", attempt}, Checkpoint{"", "k", attempt, "half"},

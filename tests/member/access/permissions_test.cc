@@ -512,6 +512,13 @@ TEST_F(GateTest, HistoryAndListsShowAClientOnlyItsPrefixAlsoWhenReadLocally) {
             .refusal,
         *name == *held ? Refusal::kNone : Refusal::kDenied);
   }
+  for (const std::string second : {"orders/b", "bank/b"}) {
+    const ReserveLocks reserve{{"orders/a", second}, 8, "id", 1};
+    EXPECT_EQ(
+        orders->Await(orders->Write({.machine_version = VersionFor(reserve), .operation = reserve}))
+            .refusal,
+        second == "orders/b" ? Refusal::kNone : Refusal::kDenied);
+  }
   const Command set{.machine_version = 3, .operation = SetHistory{{{"a/"}, 0}}};
   EXPECT_EQ(orders->Await(orders->Write(set)).refusal, Refusal::kDenied);
   auto ops = Caller::Connect(cluster_, world_.AddNode("ops"), leader_);
