@@ -44,7 +44,9 @@ struct LockArguments : Arguments {
                       .cancel = tenure_signal::TokenOf(given.cancel),
                       .lock_delay = DurationOf(given.lock_delay_ms),
                       .owner = std::string(Text(given.owner, "owner")),
-                      .hold_limit = HoldLimitOf(given.hold_limit_ms)};
+                      .hold_limit = HoldLimitOf(given.hold_limit_ms),
+                      .reservation = std::string(Text(given.reservation, "reservation")),
+                      .must_be_reserved = given.must_be_reserved};
 };
 
 absl::StatusOr<Result> ResultOfLock(absl::StatusOr<LockGuard> locked,
@@ -57,6 +59,12 @@ absl::StatusOr<Result> ResultOfLock(absl::StatusOr<LockGuard> locked,
       client_internal::Grant::Of(result.guard->lock), scope_thread);
   if (!result.guard->work->may_begin()) return client_internal::ShutDownStatus();
   return result;
+}
+
+absl::Status CheckMayReserve(const tenure_guard& guard) {
+  if (absl::Status released = guard.CheckNotReleased(); !released.ok()) return released;
+  return guard.lock.token() != 0 ? absl::OkStatus()
+                                 : absl::InvalidArgumentError("only a lock can be reserved");
 }
 
 }  // namespace
@@ -136,6 +144,32 @@ tenure_code tenure_unlock_start(tenure_guard* guard, int64_t timeout_ms, tenure_
                            if (work != nullptr) work->End();
                            std::move(done)(std::move(released));
                          });
+    });
+  });
+}
+
+tenure_code tenure_guard_reserve(tenure_guard* guard, int64_t lasts_ms, int64_t timeout_ms,
+                                 tenure_error** error) {
+  return c::Run(error, [&] {
+    c::Arguments arguments;
+    arguments.Given(guard, "guard");
+    absl::Status refusal = arguments.ok() ? c::CheckMayReserve(*guard) : arguments.status();
+    if (!refusal.ok()) return refusal;
+    return guard->lock.Reserve(c::DurationOf(lasts_ms), c::DurationOf(timeout_ms));
+  });
+}
+
+tenure_code tenure_guard_reserve_start(tenure_guard* guard, int64_t lasts_ms, int64_t timeout_ms,
+                                       tenure_call** call, tenure_error** error) {
+  return c::Run(error, [&] {
+    c::Arguments arguments;
+    arguments.Given(guard, "guard");
+    arguments.Output(call, "call");
+    absl::Status refusal = arguments.ok() ? c::CheckMayReserve(*guard) : arguments.status();
+    if (!refusal.ok()) return refusal;
+    return tenure_call::Start(call, [&](std::stop_token /*cancel*/, c::Done done) {
+      guard->lock.Reserve(c::DurationOf(lasts_ms), c::DurationOf(timeout_ms),
+                          c::WithoutResult(std::move(done)));
     });
   });
 }

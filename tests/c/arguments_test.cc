@@ -100,6 +100,8 @@ TEST_F(CArguments, EachWrongArgumentGivesAnError) {
   ExpectEachRefused(tenure_lock_start, c_, x_, nullptr, &call);
   ExpectEachRefused(tenure_unlock, held, 1000);
   ExpectEachRefused(tenure_unlock_start, held, 1000, &call);
+  ExpectEachRefused(tenure_guard_reserve, held, 1000, 1000);
+  ExpectEachRefused(tenure_guard_reserve_start, held, 1000, 1000, &call);
   ExpectEachRefused(tenure_get_holders, c_, x_, 1000, &holders);
   ExpectEachRefused(tenure_get_holders_start, c_, x_, 1000, &call);
   ExpectEachRefused(tenure_get_leader, c_, x_, 1000, &leader);

@@ -120,6 +120,18 @@ TEST_F(Cxx17, LossRunsTheCallbackAndStartsTheDelay) {
   EXPECT_EQ(c_.Lock("x", {.wait = 0s}).status().code(), TENURE_ABORTED);
 }
 
+TEST_F(Cxx17, ReservedLockIsGrantedOnlyToItsId) {
+  auto guard = c_.Lock("x", {.reservation = "b"});
+  ASSERT_EQ(guard->Reserve(1h).code(), TENURE_OK);
+  ASSERT_EQ(guard->Unlock().code(), TENURE_OK);
+  EXPECT_EQ(guard->Reserve(1h).code(), TENURE_FAILED_PRECONDITION);
+  EXPECT_EQ(c_.Lock("x", {.wait = 0s}).status().code(), TENURE_ABORTED);
+  EXPECT_EQ(c_.Lock("x", {.reservation = "c", .must_be_reserved = true}).status().code(),
+            TENURE_NOT_FOUND);
+  EXPECT_EQ(c_.Lock("x", {.reservation = "b", .must_be_reserved = true}).status().code(),
+            TENURE_OK);
+}
+
 TEST_F(Cxx17, ElectorLeadsStepsDownAndIsObserved) {
   tc::Observer observer = *c_.Observe("e");
   EXPECT_FALSE(observer.Next()->has_value());

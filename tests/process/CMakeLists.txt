@@ -38,7 +38,7 @@ tenure_test(process_test
 add_dependencies(process_test journaling_client_program)
 
 tenure_test(commands_test SOURCES backup_test.cc bench_test.cc history_command_test.cc lists_test.cc log_test.cc
-    value_test.cc work_test.cc
+    reservation_test.cc value_test.cc work_test.cc
   DEPS process_harness tenure::all PROCESS USES_TREE
   SLOW */ProxiesTest.* SlowLinkTest.* PeerLinkTest.HangingNameLookup*)
 if(TENURE_BUILD_SQLITE)

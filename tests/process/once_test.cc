@@ -419,7 +419,9 @@ TEST_F(OnceTest, SharedLockAndSemaphoreAdmitCompatibleHoldersAndRefuseOthers) {
       {"lock", "s", "--permits=1/3", "--", "sh", "-c", "echo $TENURE_SEATS"}, cluster.endpoints());
   EXPECT_EQ(third.out, "2\n") << third.err;
   EXPECT_EQ(once("s", {"--permits=2/3"}), 75);
-  EXPECT_EQ(once("s", {"--permits=1/4"}), 64) << "a different total of permits is a usage error";
+  EXPECT_EQ(once("s", {"--permits=1/4"}), 0);
+  EXPECT_EQ(once("s", {"--permits=2/4"}), 75) << "the holder's lower total counts";
+  EXPECT_EQ(once("s", {}), 64) << "a semaphore is no lock";
   const nlohmann::json seen = cluster.Lock("s");
   EXPECT_EQ(seen["permits"], 2);
   EXPECT_EQ(seen["total"], 3);

@@ -66,5 +66,7 @@ for transport in grpc http2; do
 done
 echo "== $commit, as the target of a rollback"
 TENURE_RELEASED=$released python3 -B tests/manual/procedures/rollback_test.py build/release/bin || [ $? = 77 ]
+echo "== $commit, as an outside client of replicas under dns://"
+TENURE_RELEASED=$released python3 -B tests/network/volunteers/released_test.py build/release/bin || [ $? = 77 ]
 echo "== $commit, with current clients on one etcd"
 with_release etcd_process_test 'EtcdReleasedTest.*'

@@ -97,6 +97,49 @@ TEST_F(ReleasedTest, HoldAtMachineVersionFiveRefusesSharedValues) {
   }
 }
 
+TEST_F(ReleasedTest, OldMemberOrHoldRefusesReservationsAndAnotherTotal) {
+  for (const bool holds : {false, true}) {
+    const Cluster cluster(
+        {.flags = holds ? std::vector<std::string>{kHold} : std::vector<std::string>(),
+         .programs = {holds ? kProgram : released_, kProgram, kProgram}});
+    Process holder = Tenure({"lock", "s", "--permits=1/4", "--", "cat"}, cluster.endpoints(),
+                            {.input = "ready\n", .input_stays_open = true});
+    ASSERT_TRUE(holder.AwaitOut("ready")) << holder.err();
+    for (const int leader : {0, 1}) {
+      ASSERT_TRUE(Eventually([&] {
+        RunTenure({"member", "transfer", Cluster::Name(leader)}, cluster.endpoints());
+        return cluster.AwaitLeader() == leader;
+      }));
+      for (const char* const flag : {"--reservation=b", "--reserve-for=1m"}) {
+        const Result refused =
+            RunTenure({"lock", "a", flag, "--", "echo", "ran"}, cluster.endpoints());
+        EXPECT_EQ(refused.status, 64) << refused.err;
+        EXPECT_THAT(refused.err, ::testing::HasSubstr("machine version 7"));
+        EXPECT_EQ(refused.out, "");
+      }
+      EXPECT_THAT(RunTenure({"lock", "s", "--permits=1/8", "--", "true"}, cluster.endpoints()).err,
+                  ::testing::HasSubstr("a semaphore of 4 permits"));
+    }
+  }
+}
+
+TEST_F(ReleasedTest, OldClientWaitsBehindAReservation) {
+  const Cluster cluster({.members = 1});
+  const auto old = [&](std::vector<std::string> arguments) {
+    return RunTenure(std::move(arguments), cluster.endpoints(), released_);
+  };
+  ASSERT_EQ(RunTenure({"lock", "a", "--reserve-for=1h", "--", "true"}, cluster.endpoints()).status,
+            0);
+  EXPECT_EQ(old({"lock", "a", "--try", "--", "true"}).status, 75);
+  EXPECT_EQ(old({"lock", "a", "--wait=1s", "--", "true"}).status, 75);
+  EXPECT_EQ(old({"inspect", "lock", "a"}).status, 0);
+  Process waiter =
+      Tenure({"lock", "a", "--wait=inf", "--", "true"}, cluster.endpoints(), {}, released_);
+  ASSERT_TRUE(Eventually([&] { return cluster.Lock("a")["waiting"] == 1; }));
+  ASSERT_EQ(RunTenure({"break", "lock", "a", "--reservation"}, cluster.endpoints()).status, 0);
+  EXPECT_EQ(waiter.Wait().status, 0);
+}
+
 TEST_F(ReleasedTest, RollingUpgradeKeepsHeldLockAndStoredOutcomeAndRaisesMachineVersion) {
   Cluster cluster({.members = 3,
                    .data = Path("."),

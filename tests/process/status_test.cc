@@ -76,7 +76,7 @@ TEST_F(StatusTest, StatusJsonHasAllFieldsWithAndWithoutLeader) {
   EXPECT_THAT(text.out, HasSubstr("One member may be stopped."));
   EXPECT_THAT(text.out, HasSubstr("since the cluster began empty"));
   EXPECT_THAT(text.out, HasSubstr("version   " TENURE_VERSION_STRING
-                                  ", wire protocol 1, data format 3, machine version 6"));
+                                  ", wire protocol 1, data format 3, machine version 7"));
   EXPECT_EQ(cluster.Status()["version"], TENURE_VERSION_STRING);
 
   // A member that is cut off from the other two soon has no leader, but still answers.

@@ -25,6 +25,16 @@ class Locks(OnMemory):
         self.assertFalse(guard.valid)
         self.assertTrue(self.is_free('x'))
 
+    async def test_reserved_lock_is_granted_only_to_its_id(self):
+        with self.c.lock('x', reservation='b') as guard:
+            guard.reserve(datetime.timedelta(hours=1))
+        self.assertRaises(tenure.FailedPrecondition, guard.reserve, 60)
+        self.assertFalse(self.is_free('x'))
+        async with self.c.lock('x', reservation='b', must_be_reserved=True) as guard:
+            await guard.reserve_async(0)
+        self.assertTrue(self.is_free('x'))
+        self.assertRaises(tenure.NotFound, self.c.lock('x', reservation='b', must_be_reserved=True).acquire)
+
     def test_readers_share_the_lock_and_its_fence(self):
         with self.c.lock('x', shared=True) as first:
             second = self.c.lock('x', shared=True, wait=0).acquire()

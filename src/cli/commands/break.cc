@@ -46,9 +46,10 @@ class Breaker {
   Breaker(Coordinator coordinator, const BreakFlags& flags)
       : coordinator_(std::move(coordinator)), flags_(flags) {}
 
-  // Breaks the grant or ends the lock delay, and returns the text to print.
+  // Breaks the grant or ends the lock delay or the reservation, and returns the text to print.
   absl::StatusOr<std::string> Run() {
     if (flags_.delay) return EndDelay();
+    if (flags_.reservation) return EndReservation();
     const absl::StatusOr<LockHolder> holder = Find();
     if (!holder.ok()) return holder.status();
     if (absl::Status broken = Break(holder->token); !broken.ok()) return broken;
@@ -61,7 +62,10 @@ class Breaker {
     }
     const bool held_back = after.ok() && after->delay != 0;
     return absl::StrCat(flags_.name, " was taken from ", holder->label, ", token ", holder->token,
-                        held_back ? absl::StrCat("; it is ", HeldBack(*after)) : "");
+                        held_back ? absl::StrCat("; it is ", HeldBack(*after)) : "",
+                        after.ok() && after->reserved.revision != 0
+                            ? "; it stays reserved, see --reservation"
+                            : "");
   }
 
  private:
@@ -86,6 +90,21 @@ class Breaker {
     const LockDescription free;
     if (flags_.json) return BreakJson(flags_.name, lock->delay, "", &free);
     return absl::StrCat(flags_.name, " is no longer held back");
+  }
+
+  absl::StatusOr<std::string> EndReservation() {
+    const auto lock = Inspect();
+    if (!lock.ok()) return lock.status();
+    const ReservationRecord& reserved = lock->reserved;
+    if (reserved.revision == 0 || (flags_.token != 0 && flags_.token != reserved.revision)) {
+      const std::string which = flags_.token == 0 ? "" : absl::StrCat(" with token ", flags_.token);
+      return absl::NotFoundError(absl::StrCat(flags_.name, " has no reservation", which));
+    }
+    if (absl::Status ended = Break(reserved.revision); !ended.ok()) return ended;
+    if (flags_.json) return BreakJson(flags_.name, reserved.revision, reserved.label, &*lock);
+    return absl::StrCat(
+        flags_.name, " is no longer reserved by ", reserved.label,
+        lock->holder.session == 0 ? "" : "; it has a holder, which can reserve it again");
   }
 
   // Returns the holder that --token names, or the only holder.
@@ -151,6 +170,12 @@ class Breaker {
       return absl::NotFoundError(absl::StrCat("nobody holds ", flags_.name, " with token ",
                                               flags_.token,
                                               ": that is the token of a lock delay, see --delay"));
+    }
+    const bool means_reservation =
+        flags_.token == 0 ? lock.holder.session == 0 : flags_.token == lock.reserved.revision;
+    if (lock.reserved.revision != 0 && means_reservation) {
+      return absl::NotFoundError(absl::StrCat(flags_.name, " is reserved by ", lock.reserved.label,
+                                              ", and has no such holder: see --reservation"));
     }
     if (flags_.token == 0 && lock.holder.session == 0 && lock.delay != 0) {
       return absl::NotFoundError(

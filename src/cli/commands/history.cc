@@ -47,7 +47,8 @@ std::vector<Row> RecordRows(const std::vector<HistoryRecord>& records) {
   std::vector<Row> rows = {{"TIME", "WHAT", "EVENT", "HOLDER", "TOKEN", "HELD", "REASON"}};
   for (const HistoryRecord& record : records) {
     rows.push_back({LocalTimeText(record.time_unix_ms), SubjectText(record),
-                    HistoryName(record.event), record.session == 0 ? "-" : record.label,
+                    HistoryName(record.event),
+                    record.session == 0 && record.label.empty() ? "-" : record.label,
                     record.token == 0 ? "-" : absl::StrCat(record.token), HeldText(record),
                     record.reason.empty() ? "-" : record.reason});
   }

@@ -39,8 +39,13 @@ std::string Seconds(std::int64_t ns) {
 
 // Describes the holder. For a shared lock, names the first holder and counts the others.
 std::string HeldBy(const LockDescription& lock) {
-  if (lock.holder.session == 0) return lock.delay_left_ns == 0 ? "nobody" : "nobody, held back";
   std::string text = lock.holder.label;
+  if (lock.holder.session == 0) text = lock.delay_left_ns == 0 ? "nobody" : "nobody, held back";
+  if (lock.reserved.revision != 0) {
+    absl::StrAppend(&text, ", reserved by ", lock.reserved.label, " for ",
+                    Seconds(lock.reserved.left_ns));
+  }
+  if (lock.holder.session == 0) return text;
   if (lock.shares > 1) absl::StrAppend(&text, " and ", lock.shares - 1, " more");
   if (lock.total > 0) absl::StrAppend(&text, ": ", lock.permits, " of ", lock.total, " permits");
   if (lock.total == 0 && lock.shares > 0) absl::StrAppend(&text, ", shared");
@@ -54,7 +59,7 @@ std::vector<Row> LockRows(const std::vector<LockDescription>& locks) {
     rows.push_back({lock.name, HeldBy(lock), held ? absl::StrCat(lock.holder.session) : "-",
                     held ? absl::StrCat(lock.holder.token) : "-",
                     held ? Seconds(lock.holder.held_ns) : "-", absl::StrCat(lock.waiting),
-                    lock.holder.value});
+                    held ? lock.holder.value : lock.reserved.value});
   }
   return rows;
 }
@@ -104,6 +109,14 @@ std::string DelayText(const LockDescription& lock) {
   }
   return absl::StrCat(text, ", as its holder was lost (token ", lock.delay,
                       "): `tenure break lock ", NameForShell(lock.name), " --delay` ends that\n");
+}
+
+std::string ReservationText(const LockDescription& lock) {
+  const ReservationRecord& reserved = lock.reserved;
+  if (reserved.revision == 0) return "";
+  return absl::StrCat("\nRESERVED        for another ", Seconds(reserved.left_ns), " (token ",
+                      reserved.revision, "): `tenure break lock ", NameForShell(lock.name),
+                      " --reservation` ends that\n");
 }
 
 std::string WaiterTable(const LockDescription& lock) {
@@ -283,7 +296,7 @@ class Inspection {
     if (flags_.json) return LockJson(*lock) + "\n";
     return Table(LockRows({*lock})) + (lock->shares > 0 ? SharerTable(*lock) : "") +
            (lock->waiting > 0 ? WaiterTable(*lock) : "") + DelayText(*lock) +
-           BreakText(lock->broken) +
+           ReservationText(*lock) + BreakText(lock->broken) +
            RecentHistory(coordinator_, HistorySubject::kLock, flags_.name, flags_.timeout);
   }
 

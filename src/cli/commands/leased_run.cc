@@ -128,6 +128,7 @@ absl::Status LeasedRun::OpenAndAcquire() {
   absl::Status status = Acquire();
   const absl::Duration silence = RetryAfter(status);
   if (!try_only() || !absl::IsAborted(status) || silence <= absl::ZeroDuration()) return status;
+  if (coordinator_.backend()->features().reservations) return status;  // the time is that of one
   // Only a process that has watched a dead holder's Lease may take it, and each try is a new one.
   PrintError(absl::StrCat(status.message(), "; trying once more after that"));
   Outcome<bool> watched;
@@ -162,7 +163,7 @@ bool LeasedRun::PollOnce(int descriptor) {
 int LeasedRun::Fail(const absl::Status& status) {
   PrintError(status.message());
   // With a valid session, kFailedPrecondition means that other clients use the name differently,
-  // for example with another total of permits.
+  // for example as a semaphore.
   const bool conflict = status.code() == absl::StatusCode::kFailedPrecondition && session_.Valid();
   Close(kCloseAfterFailureTimeout).IgnoreError();
   return conflict ? kExitUsage : ExitStatusFor(status);

@@ -38,9 +38,17 @@ class LockRun final : public LeasedRun {
       locked.Pop(1000);
       return absl::CancelledError("interrupted");
     }
+    if (absl::IsNotFound(guard->status())) return absl::AbortedError(guard->status().message());
     if (!guard->ok()) return guard->status();
     guard_ = **std::move(guard);
-    return absl::OkStatus();
+    // So the reservation exists even if this process dies during COMMAND.
+    return flags_.reserve_for > absl::ZeroDuration() ? Reserve() : absl::OkStatus();
+  }
+
+  absl::Status Reserve() {
+    Outcome<absl::Status> reserved;
+    guard_.Reserve(flags_.reserve_for.value(), ttl(), reserved.callback());
+    return Await(reserved).value_or(absl::CancelledError("interrupted"));
   }
 
   void RequestLock(absl::Duration wait, std::stop_token cancel,
@@ -58,7 +66,9 @@ class LockRun final : public LeasedRun {
     LockOptions options{.wait = wait,
                         .value = flags_.value,
                         .cancel = std::move(cancel),
-                        .lock_delay = flags_.lock_delay};
+                        .lock_delay = flags_.lock_delay,
+                        .reservation = flags_.reservation,
+                        .must_be_reserved = flags_.must_be_reserved};
     SharedMutex mutex = session().shared_mutex(flags_.name);
     if (flags_.shared) return mutex.LockShared(std::move(options), locked.callback());
     mutex.Lock(std::move(options), locked.callback());
@@ -78,6 +88,12 @@ class LockRun final : public LeasedRun {
       // loss.
       FlushStandardError();
       _exit(result.exit_status);
+    }
+    if (!result.lost && flags_.reserve_for.has_value()) {
+      if (const absl::Status reserved = Reserve(); !reserved.ok()) {
+        PrintError(absl::StrCat("COMMAND is done, but its reservation may be unchanged: ",
+                                reserved.message()));
+      }
     }
     // Sends the unlock before closing the session, without waiting for its answer. So observers of
     // the lock see "released" instead of "lost".

@@ -24,6 +24,7 @@
 #include "cli/io/print.h"
 #include "cli/io/standard_error.h"
 #include "cli/supervisor/kept_output.h"
+#include "client/errors/describe.h"
 #include "tenure/errors.h"
 #include "tenure/idempotency.h"
 #include "tenure/loop.h"
@@ -82,8 +83,10 @@ class OnceRun final : public LeasedRun {
           ", until the attempts of an earlier cluster have expired"));
     }
     if (!flags_.lock.empty()) {
+      const std::string why = client_internal::DescribeHindrance(begun_.progress.hindrance);
       return absl::AbortedError(absl::StrCat(flags_.name, " has no outcome after ", within,
-                                             ", because the lock ", flags_.lock, " is busy"));
+                                             ", because the lock ", flags_.lock, " is busy",
+                                             why.empty() ? "" : ": ", why));
     }
     return absl::AbortedError(
         absl::StrCat(flags_.name, " is under way elsewhere, and was not done within ", within));

@@ -88,16 +88,21 @@ class Break final : public Subcommand {
     CLI::App* break_lock =
         broken->add_subcommand("lock", "A lock, or a semaphore's permits")->fallthrough();
     break_lock->add_option("NAME,--name", flags_.name, "The lock's name")->required();
-    break_lock->add_flag("--delay", flags_.delay,
-                         "End a lock_delay, which holds the lock back after a loss");
+    CLI::Option* const delay = break_lock->add_flag(
+        "--delay", flags_.delay, "End a lock_delay, which holds the lock back after a loss");
+    break_lock
+        ->add_flag("--reservation", flags_.reservation,
+                   "End the lock's reservation. A holder keeps the lock")
+        ->excludes(delay);
     election_ = broken->add_subcommand("election", "The lead of an election")->fallthrough();
     election_->add_option("NAME,--name", flags_.name, "The election's name")->required();
     key_ = broken->add_subcommand("key", "The attempt at an operation")->fallthrough();
     key_->add_option("KEY,--key,--name", flags_.name, "The operation's key")->required();
     AddKeyScope(key_, flags_.keys);
     broken
-        ->add_option("--token", flags_.token,
-                     "Act only on the grant or delay with this token (see `tenure inspect`)")
+        ->add_option(
+            "--token", flags_.token,
+            "Act only on the grant, delay or reservation with this token (see `tenure inspect`)")
         ->type_name("TOKEN")
         ->transform(WithoutLeadingZeros)
         ->check([](const std::string& text) {
@@ -115,7 +120,7 @@ class Break final : public Subcommand {
     broken->footer(
         "The holder is told, and `tenure lock`, `elect` and `once` end their COMMAND. `tenure\n"
         "inspect` shows who broke it and why. A break counts as a loss, so a lock_delay begins.\n"
-        "Exit status: 75 if there is no holder, or no delay to end.");
+        "Exit status: 75 if there is no holder, or no delay or reservation to end.");
   }
   Invocation Finish(const std::string& endpoints, std::vector<std::string> /*command*/) override {
     if (app()->get_subcommands().empty()) {

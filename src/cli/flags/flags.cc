@@ -17,7 +17,6 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/string_view.h"
 #include "absl/strings/strip.h"
-#include "base/require.h"
 #include "base/tls_settings.h"
 #include "cli/flags/completion.h"
 #include "cli/flags/exit_status.h"
@@ -68,12 +67,13 @@ struct KnownOptions {
   std::set<std::string> with_value;
   std::set<std::string> without;
 
+  // If two subcommands differ about an option, the one that is added last decides.
   void Add(const CLI::App& app) {
     for (const CLI::Option* option : app.get_options()) {
       for (const std::string& name : option->get_lnames()) {
-        (option->get_items_expected_max() == 0 ? without : with_value).insert("--" + name);
-        Require(!with_value.contains("--" + name) || !without.contains("--" + name),
-                "an option takes a value in all subcommands or in none");
+        const bool is_switch = option->get_items_expected_max() == 0;
+        (is_switch ? without : with_value).insert("--" + name);
+        (is_switch ? with_value : without).erase("--" + name);
       }
     }
     for (const CLI::App* part : app.get_subcommands([](const CLI::App*) { return true; })) {
@@ -276,6 +276,11 @@ Invocation ParseArguments(const std::vector<std::string>& arguments,
 
   KnownOptions options;
   options.Add(app);
+  const auto is_named = [&own](const CLI::App* part) {
+    return !own.empty() && part->get_name() == own[0];
+  };
+  for (const CLI::App* const named : std::as_const(app).get_subcommands(is_named))
+    options.Add(*named);
   if (std::optional<Ending> wrong = Prepare(options, &own)) return *std::move(wrong);
 
   if (std::optional<Ending> ending = Parse(app, subcommands, std::move(own), has_command))

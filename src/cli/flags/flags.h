@@ -51,6 +51,10 @@ struct LockFlags : LeaseFlags {
   // If this holder loses the lock instead of releasing it, the cluster grants it to no client for
   // this long. Only for exclusive locks.
   absl::Duration lock_delay;
+  std::string reservation;  // this and the next: as in LockOptions
+  bool must_be_reserved = false;
+  // The lock is reserved for this long before and after COMMAND. Zero ends that after COMMAND.
+  std::optional<absl::Duration> reserve_for;
 };
 
 struct OnceFlags : LeaseFlags {  // `name` is the idempotency key
@@ -73,10 +77,11 @@ struct KeyScope {
 struct BreakFlags {
   enum class What { kLock, kElection, kKey };
   What what = What::kLock;
-  std::string name;         // the lock's or election's name, or the idempotency key
-  KeyScope keys;            // for kKey
-  std::uint64_t token = 0;  // the grant to break; 0: the only holder, whatever its token
-  bool delay = false;       // for kLock: end a running lock delay instead of a grant
+  std::string name;          // the lock's or election's name, or the idempotency key
+  KeyScope keys;             // for kKey
+  std::uint64_t token = 0;   // the grant to break; 0: the only holder, whatever its token
+  bool delay = false;        // for kLock: end a running lock delay instead of a grant
+  bool reservation = false;  // for kLock: end its reservation instead
   std::string reason;
   bool json = false;
   std::string endpoints;

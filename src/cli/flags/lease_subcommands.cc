@@ -60,6 +60,11 @@ Invocation CheckLock(LockFlags flags, const std::string& permits, bool try_once,
   if (flags.lock_delay > absl::ZeroDuration() && (flags.shared || flags.total > 0)) {
     return Usage("lock", "--lock-delay: cannot be combined with --shared or --permits");
   }
+  const bool reserves = !flags.reservation.empty() || flags.reserve_for.has_value();
+  if (reserves && (flags.shared || flags.total > 0))
+    return Usage("lock", "a reservation cannot be combined with --shared or --permits");
+  if (flags.reserve_for > absl::Hours(24))
+    return Usage("lock", "--reserve-for: a reservation lasts 24h at most");
   const std::string error = CheckLeaseFlags(flags, "lock", "lock's NAME", std::move(command));
   if (!error.empty()) return Usage("lock", error);
   return flags;
@@ -136,6 +141,7 @@ class Lock final : public Subcommand {
     AddDuration(lock, "--lock-delay", &flags_.lock_delay,
                 "After a loss of this holder, nobody gets the lock for this long, so that its last "
                 "writes can finish. 1h at most");
+    AddReservation(lock);
     AddLease(lock, &flags_);
     lock->add_option("--value", flags_.value, "Text that `tenure inspect` shows")
         ->type_name("TEXT");
@@ -144,16 +150,34 @@ class Lock final : public Subcommand {
         "COMMAND finds its fencing token in TENURE_FENCING_TOKEN and the lock's name in "
         "TENURE_NAME.\n"
         "With --permits, TENURE_SEATS has the numbers of its seats, from 0 on: 0-2,5.\n",
-        ExitStatuses("acquired")));
+        ExitStatuses("acquired"),
+        "\nWith --must-be-reserved, 75 also means that the reservation is over."));
   }
   bool RunsCommand() const override { return true; }
   Invocation Finish(const std::string& endpoints, std::vector<std::string> command) override {
     flags_.endpoints = endpoints;
+    if (app()->count("--reserve-for") > 0) flags_.reserve_for = reserve_for_;
     return CheckLock(std::move(flags_), permits_, try_once_, std::move(command));
   }
 
  private:
+  void AddReservation(CLI::App* lock) {
+    CLI::Option* const id =
+        lock->add_option("--reservation", flags_.reservation,
+                         "Pass a reservation with this id, and use the id for --reserve-for")
+            ->type_name("ID")
+            ->check([](const std::string& text) { return text.empty() ? "name an id" : ""; });
+    lock->add_flag("--must-be-reserved", flags_.must_be_reserved,
+                   "Run COMMAND only if the lock is still reserved under that id")
+        ->needs(id);
+    AddDuration(lock, "--reserve-for", &reserve_for_,
+                "Before and after COMMAND, reserve the lock for this long, 24h at most. 0 ends the "
+                "reservation after COMMAND, whatever its exit status")
+        ->default_str("");
+  }
+
   LockFlags flags_;
+  absl::Duration reserve_for_;
   bool try_once_ = false;
   std::string permits_;
 };

@@ -103,7 +103,8 @@ Json ToJson(const T& value) {
       }
     }
     return object;
-  } else if constexpr (std::is_same_v<T, codec::IfRecorded<const BreakRecord>>) {
+  } else if constexpr (std::is_same_v<T, codec::IfRecorded<const BreakRecord>> ||
+                       std::is_same_v<T, codec::IfRecorded<const ReservationRecord>>) {
     return value.value.revision == 0 ? Json() : ToJson(value.value);
   } else if constexpr (std::is_same_v<T, codec::Fixed<const std::uint64_t>>) {
     return absl::StrFormat("%016x", value.value);

@@ -111,7 +111,8 @@ Json Of(const LockDescription& lock) {
           {"sharers", Of(lock.sharers)},
           {"permits", Of(lock.permits)},
           {"total", Of(lock.total)},
-          {"held_back_ms", Milliseconds(lock.delay_left_ns)}};
+          {"held_back_ms", Milliseconds(lock.delay_left_ns)},
+          {"reserved", lock.reserved.revision == 0 ? Json() : AllFields(lock.reserved)}};
 }
 
 Json Of(const Candidate& candidate) {

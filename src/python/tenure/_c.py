@@ -59,7 +59,7 @@ class ReplicaOptions(Structure):
 class LockOptions(Structure):
     _fields_ = [("size", c_size_t), ("shared", c_bool), ("wait_ms", c_int64), ("cancel", c_void_p), ("value", Slice),
                 ("owner", Slice), ("lock_delay_ms", c_int64), ("block_ms", c_int64), ("hold_limit_ms", c_int64),
-                ("scoped", c_bool)]
+                ("scoped", c_bool), ("reservation", Slice), ("must_be_reserved", c_bool)]
 
 
 class ElectorOptions(Structure):
@@ -126,6 +126,7 @@ SIGNATURES = {
     "set_value_start": "cpssppp", "value_bytes": "sp", "value_free": "-p", "value_label": "sp", "value_revision": "Up",
     "partition_end": "-pp", "signal_queue_free": "-p", "signal_queue_new": "cppp", "signal_queue_pop": "Up",
     "signal_queue_watch": "cppUp",
+    "guard_reserve_start": "cpmmpp",
 }
 for _name, _signature in SIGNATURES.items():
     _function = getattr(lib, f"tenure_{_name}")

@@ -62,7 +62,7 @@ class Coordinator:
 
     def lock(self, name: Text, *, shared: bool = False, wait: Duration = None, cancel: Signal | None = None,
              value: Text = "", lock_delay: Duration = 0, hold_limit: Duration = None,
-             allow_uncommitted: bool = False) -> Lock:
+             allow_uncommitted: bool = False, reservation: Text = "", must_be_reserved: bool = False) -> Lock:
         """The lock of this name, for `with` or `async with`. It is not reentrant.
 
         Inside the caller's own block for this lock, a wait without a limit raises FailedPrecondition. Another task or
@@ -79,9 +79,12 @@ class Coordinator:
             extend(). It is refused together with `lock_delay`. The time also passes while the event loop is blocked, or
             while another thread holds the GIL.
         allow_uncommitted: Lets the block leave writes to a later commit. It suits a lock that guards something else.
+        reservation: The id for the guard's reserve(). If the lock is reserved under it, the call passes the queue.
+        must_be_reserved: Raises NotFound unless the lock is still reserved under that id.
         """
         return Lock(self._get, name, shared=shared, wait=wait, cancel=cancel, value=value, lock_delay=lock_delay,
-                    hold_limit=hold_limit, allow_uncommitted=allow_uncommitted)
+                    hold_limit=hold_limit, allow_uncommitted=allow_uncommitted, reservation=reservation,
+                    must_be_reserved=must_be_reserved)
 
     def holders(self, name: Text, timeout: Duration = 5) -> list[Holder]:
         """Reads who holds the lock, in one round trip: nobody, one holder, or the first 100 readers by token."""

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Callable, Coroutine
 
 from . import _c, errors
 from ._block import Block, Exit, mark_async
-from ._c import Duration, Text
+from ._c import Duration, Text, lib
 from ._call import Call
 from ._hold import Hold, held
 from ._log import log
@@ -42,6 +42,25 @@ class LockGuard(Guard):
     def __init__(self, hold: Hold) -> None:
         super().__init__(hold.guard)
         self._hold = hold
+
+    def reserve(self, lasts: Duration, timeout: Duration = 5) -> None:
+        """For the next `lasts`, at most 24 hours, the lock is granted only to callers with this lock's `reservation`.
+
+        Without that id, it is granted to nobody. The reservation outlives the guard and its process. Each call replaces
+        the earlier one, and 0 ends it. Costs one round trip. Raises NotFound if the lock had been lost.
+        """
+        with self._start_reserving(lasts, timeout) as call:
+            call.wait()
+
+    async def reserve_async(self, lasts: Duration, timeout: Duration = 5) -> None:
+        with self._start_reserving(lasts, timeout) as call:
+            await call.wait_async()
+
+    def _start_reserving(self, lasts: Duration, timeout: Duration) -> Call:
+        call = Call()
+        _c.call(lib.tenure_guard_reserve_start, self._hold.guard, _c.milliseconds(lasts), _c.milliseconds(timeout),
+                call.output())
+        return call
 
     def unlock(self, timeout: Duration = 5) -> None:
         """Releases the lock, and waits for the answer. Raises NotFound if the lock had been lost."""
@@ -132,7 +151,7 @@ class Lock:
 
     def __init__(self, coordinator: Callable[[], _c.Handle], name: Text, *, shared: bool, wait: Duration,
                  cancel: Signal | None, value: Text, lock_delay: Duration, hold_limit: Duration,
-                 allow_uncommitted: bool) -> None:
+                 allow_uncommitted: bool, reservation: Text, must_be_reserved: bool) -> None:
         self._coordinator = coordinator
         self._name = _c.slice_of(name)
         self._cancel = cancel
@@ -140,7 +159,8 @@ class Lock:
         self._options = _c.options(_c.LockOptions, shared=shared, wait_ms=_c.milliseconds(wait),
                                    cancel=address_of(cancel), value=_c.slice_of(value),
                                    lock_delay_ms=_c.milliseconds(lock_delay),
-                                   hold_limit_ms=_c.hold_limit_ms(hold_limit))
+                                   hold_limit_ms=_c.hold_limit_ms(hold_limit), reservation=_c.slice_of(reservation),
+                                   must_be_reserved=must_be_reserved)
         # The blocks that were entered by hand, and how many of them have ended. Nobody knows which.
         self._by_hand: dict[Hold, weakref.ref[LockGuard]] = {}
         self._ended = 0

@@ -158,7 +158,8 @@ export const sessions = (place) => listView(place, {
   ],
 });
 
-function stateOf({holder, shares, permits, total, held_back_ms: heldBack}) {
+function stateOf({holder, shares, permits, total, held_back_ms: heldBack, reserved}) {
+  if (reserved) return ['reserved by ', short(reserved.label), ` for ${seconds(reserved.left_ms)}`];
   if (total > 0) return `${count(permits)} of ${count(total)} permits taken`;
   if (shares > 0) return `shared by ${count(shares)}`;
   if (holder) return '';
@@ -167,7 +168,7 @@ function stateOf({holder, shares, permits, total, held_back_ms: heldBack}) {
 
 // Locks and elections differ in their words alone.
 const LOCK = {view: 'lock', list: 'Locks', holder: 'Holder', held: 'Held for', queue: 'Waiters', token: 'Token',
-  nothing: 'No lock is held or waited for'};
+  nothing: 'No lock is held, reserved or waited for'};
 const ELECTION = {view: 'election', list: 'Elections', holder: 'Leader', held: 'Leads for', queue: 'Candidates',
   token: 'Term', nothing: 'No election has a leader or a candidate'};
 
@@ -237,7 +238,7 @@ const firstOf = (rows, all) => rows.length < all && note(`These are the first ${
 
 function holdersOf(object, words) {
   const holders = object.shares > 0 ? object.sharers : [object.holder].filter(Boolean);
-  if (holders.length === 0) return empty('Nobody. ', object.held_back_ms > 0 && stateOf(object));
+  if (holders.length === 0) return empty('Nobody. ', object.held_back_ms > 0 && !object.reserved && stateOf(object));
   return [stateOf(object) && note(stateOf(object)), table([
     ['Client', 'title', (holder) => [client(holder), holder.value && below('value ', whole(holder.value))]],
     ['Session', 'id', sessionLink],
@@ -246,6 +247,12 @@ function holdersOf(object, words) {
     [words.held, 'number', ({held_ms: held}) => seconds(held)],
   ].filter(Boolean), holders, ({token}) => token), firstOf(holders, object.shares)];
 }
+
+const reservationOf = (reserved) => table([
+  ['Reserved by', 'title', ({label, value}) => [client({label}), value && below('value ', whole(value))]],
+  ['Token', 'id', ({revision}) => whole(String(revision))],
+  ['Time left', 'number', ({left_ms: left}) => seconds(left)],
+], [reserved], ({revision}) => revision);
 
 function waitersOf({waiters, waiting}, words) {
   if (waiters.length === 0) return empty('None.');
@@ -270,7 +277,9 @@ const nameView = (words) => ({name = '', prefix}) => {
       const object = await read(words.view, {name});
       const present = () => [
         words === LOCK && groupLink(name) && note('This lock belongs to the ', groupLink(name), '.'),
-        section(words.holder, holdersOf(object, words)), section(words.queue, waitersOf(object, words))];
+        section(words.holder, holdersOf(object, words)),
+        object.reserved && section('Reservation', reservationOf(object.reserved)),
+        section(words.queue, waitersOf(object, words))];
       preview([present(), section('History', empty('Searching…'))]);
       // A cluster with an older machine version has no history.
       return [present(), section('History', await reader.load(isWanted).then(history, failure))];

@@ -3,8 +3,8 @@
 
     page_test.py PROGRAMS [unittest's arguments]
 
-PROGRAMS is the directory with `tenure`, `replica` and `hold_locks`. Exits with 77 if Chromium is missing. All tests share one
-cluster, and run in the order of this file. The last ones drop the history and stop members.
+PROGRAMS is the directory with `tenure`, `replica` and `hold_locks`. Exits with 77 if Chromium is missing. All tests
+share one cluster, and run in the order of this file. The last ones drop the history and stop members.
 """
 import contextlib
 import datetime
@@ -198,6 +198,16 @@ class StatusPageTest(unittest.TestCase):
         viewer.open(f'http://127.0.0.1:{http_port}/')
         viewer.until_text('[data-key=Members] td', 'west')
         self.assertEqual(dict(zip(viewer.texts('dt'), viewer.texts('dd'), strict=True))['Volunteers'], '0')
+
+    def test_reservation_is_shown_without_its_id(self):
+        cluster.tenure('lock', 'reserved/1', '--reservation=secret', '--reserve-for=1h', '--value=row 7', '--', 'true')
+        self.addCleanup(cluster.tenure, 'break', 'lock', 'reserved/1', '--reservation')
+        await_applied()
+        self.open('#locks?prefix=reserved/')
+        self.assertIn('reserved by', self.rows()[0][1])
+        self.open('#lock?name=reserved/1')
+        self.assertIn('row 7', self.rows('Reservation')[0][0])
+        self.assertNotIn('secret', json.dumps(cluster.read('lock', name='reserved/1')) + tab.texts('body')[0])
 
     def test_search_for_a_holder_passes_empty_pages_and_finds_the_next_holder(self):
         first = cluster.read('history', contains=KILLED, newest_first=1)
