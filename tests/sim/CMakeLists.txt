@@ -7,8 +7,8 @@ else()
   set(byte_disk no_byte_disk.cc)
 endif()
 add_library(tenure_sim_kit STATIC ${byte_disk} clients.cc facts.cc faults.cc faults_members.cc member.cc members.cc
-  operator.cc others.cc plan.cc process.cc process_operations.cc process_values.cc recoveries.cc rough_start.cc run.cc
-  scene.cc stranger.cc ${invariants})
+  operator.cc others.cc others_reservations.cc plan.cc process.cc process_operations.cc process_values.cc recoveries.cc
+  rough_start.cc run.cc scene.cc stranger.cc ${invariants})
 target_include_directories(tenure_sim_kit PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(tenure_sim_kit
   PUBLIC tenure_local tenure_machine tenure_member tenure_raft tenure_testing tenure_checker

@@ -48,8 +48,11 @@ inline constexpr char kJournaledPrefix[] = "shared-journaled-";
 inline constexpr int kJournaledCount = 2;
 // The shared lock that some attempts at idempotent operations also take, exclusively.
 inline constexpr char kSharedWithAttempts[] = "shared-3";
+// The locks that clients reserve.
+inline constexpr char kSeatPrefix[] = "shared-seat-";
+inline constexpr int kSeatCount = 3;
 inline constexpr char kSemaphore[] = "permits";
-inline constexpr std::uint64_t kPermits = 4;
+inline constexpr std::uint64_t kPermits = 4;  // the highest total
 inline constexpr char kBreakable[] = "breakable";
 
 // A grant other than that of a plain Mutex: a SharedMutex in either mode, permits, a leadership, or
@@ -60,6 +63,7 @@ struct Share {
   Revision fence = 0;
   bool shared = false;
   std::uint64_t permits = 0;  // 0: not a semaphore
+  std::uint64_t total = 0;    // that its holder has named
   // An administrator may break the grant, and the holder may learn of that late.
   bool breakable = false;
   std::uint64_t id = 0;  // equal for all locks of one set

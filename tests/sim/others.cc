@@ -18,6 +18,7 @@ bool IsBreakable(const std::string& name) { return name == kBreakable; }
 // ---- Requests
 
 void Others::Act(Session& session, Coordinator& coordinator) {
+  if (scene_.plan.reservations && Chance(0.5)) return UseSeats(session, coordinator);
   const std::uint64_t dice = Below(100);
   const bool more = waits_.size() < 4 && !quiescent_;
   if (dice < 18) {
@@ -138,18 +139,20 @@ void Others::LockJournaled(Session& session) {
 void Others::AcquirePermits(Session& session) {
   const std::uint64_t id = ++last_id_;
   AcquireOptions options;
-  options.permits = 1 + Below(kPermits);
+  const std::uint64_t total = scene_.plan.reservations ? 2 + Below(kPermits - 1) : kPermits;
+  options.permits = scene_.plan.reservations && Chance(0.7) ? 1 : 1 + Below(total);
   options.wait = RandomWait();
   options.cancel = RegisterWait(id);
   const std::uint64_t permits = options.permits;
-  session.semaphore(kSemaphore, kPermits)
+  session.semaphore(kSemaphore, total)
       .Acquire(
-          std::move(options),
-          IfAlive([this, id, permits, session = session.id()](absl::StatusOr<LockGuard> guard) {
+          std::move(options), IfAlive([this, id, permits, total,
+                                       session = session.id()](absl::StatusOr<LockGuard> guard) {
             waits_.erase(id);
             cancels_.erase(id);
             if (!guard.ok()) return;
-            Share share{.name = kSemaphore, .token = guard->token(), .permits = permits};
+            Share share{
+                .name = kSemaphore, .token = guard->token(), .permits = permits, .total = total};
             Keep(id, session, {share}).guard = *std::move(guard);
             Rearm(id);
           }));
@@ -332,6 +335,7 @@ void Others::ActOnGrant(std::uint64_t id) {
     }
     return dice < 6 ? HandOver(id) : Release(id);
   }
+  if (kept.may_reserve && Chance(0.7)) return Reserve(id);
   if (!kept.mutex.name().empty() && Chance(kept.journaled ? 0.5 : 0.3)) return DowngradeLock(id);
   Release(id);
 }

@@ -1,5 +1,5 @@
 // A client's workload besides exclusive locks and operations: shared locks, permits, sets of locks,
-// elections, and an administrator's breaks.
+// reservations, elections, and an administrator's breaks.
 #ifndef TENURE_TESTS_SIM_OTHERS_H_
 #define TENURE_TESTS_SIM_OTHERS_H_
 
@@ -64,6 +64,7 @@ class Others {
     bool journaled = false;            // recorded for the linearizability check
     absl::Duration last_valid;         // when a journaled grant was last seen valid
     bool invariants_notified = false;  // the invariants' OnShared was called for this grant
+    bool may_reserve = false;          // `set` has seats
     bool under_way = false;            // a call on this grant is in progress
     bool over = false;                 // the grant's session ended during that call
     TimerHandle timer;
@@ -92,6 +93,12 @@ class Others {
   void CampaignFor(Session& session);
   void Break(Coordinator& coordinator);
   void InspectElection(Coordinator& coordinator);
+
+  // These are in others_reservations.cc.
+  void UseSeats(Session& session, Coordinator& coordinator);
+  void AcquireSeats(Session& session);
+  void Reserve(std::uint64_t id);
+  void BreakReservation(Coordinator& coordinator);
 
   Kept& Keep(std::uint64_t id, SessionId session, std::vector<Share> shares);
   void Rearm(std::uint64_t id);

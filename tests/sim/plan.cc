@@ -194,7 +194,8 @@ Plan DrawPlan(std::uint64_t seed) {
   plan.leader_churn = plan.members >= 3 && chance(0.25);
   // Half of the plans take a snapshot every few dozen to every thousand entries.
   if (chance(0.5)) plan.snapshot_log_bytes = std::size_t{4096} << random.Below(7);
-  plan.varied = chance(0.5);
+  plan.reservations = seed > 40'000;
+  plan.varied = chance(0.5) || plan.reservations;
   // The varied workload has more state. Very frequent snapshots would take most of the run's time.
   if (plan.varied) plan.snapshot_log_bytes = std::max(plan.snapshot_log_bytes, std::size_t{16384});
   plan.enabled[static_cast<int>(Fault::kMembers)] = plan.members > 1 && chance(density);
@@ -277,7 +278,8 @@ std::string Plan::Describe() const {
       initial_members < members ? ", one added later" : "", wild_clocks ? ", wild clocks" : "",
       priorities ? ", priorities" : "", peer_reports ? ", reports of lost peers" : "",
       stale_caches ? ", stale DNS caches" : "", values ? ", values" : "",
-      lease_reads ? ", reads by lease" : "", "), ", clients, " clients",
+      reservations ? ", reservations" : "", lease_reads ? ", reads by lease" : "", "), ", clients,
+      " clients",
       clients_with_member > 0 ? absl::StrCat(" (", clients_with_member, " with a member)") : "",
       " with ", sessions, " sessions on ", locks, " locks", varied ? " and all else, " : ", ",
       absl::FormatDuration(chaos), bursts ? " of bursts" : "",

@@ -95,8 +95,9 @@ struct Plan {
   bool peer_reports = false;
   // Each start gives a member a new address behind its name, which the others learn late.
   bool stale_caches = false;
-  bool values = false;       // clients also read and write shared values
-  bool lease_reads = false;  // MemberOptions::lease_reads; never set together with `wild_clocks`
+  bool values = false;        // clients also read and write shared values
+  bool reservations = false;  // clients also reserve locks, and name different totals
+  bool lease_reads = false;   // MemberOptions::lease_reads; never set together with `wild_clocks`
   testing::LinkOptions link;
 
   // Clocks may exceed drift_max. Then holders may overlap, and the fencing gate must refuse the

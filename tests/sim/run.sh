@@ -15,5 +15,5 @@ tests/build.sh "$preset" -DTENURE_BUILD_TESTS=ON tenure_sim
   for first in 1 351; do seeds 100 --first-seed=$first --links; done
   for first in 1 351; do seeds 100 --first-seed=$first --churn; done
   for first in 10001 10051 20001 20051; do seeds 50 --first-seed=$first; done
-  for first in 30001 30101; do seeds 100 --first-seed=$first; done
+  for first in 30001 30101 40001 40101; do seeds 100 --first-seed=$first; done
 } | xargs -L 1 -P 2 timeout 20m "build/$preset/bin/tenure_sim"

@@ -68,6 +68,19 @@ TEST(SimTest, ValuesAreLinearizableAndFenced) {
     EXPECT_TRUE(marks.contains(mark)) << mark;
 }
 
+TEST(SimTest, ReservationsAndTotalsHold) {
+  std::set<std::string> marks;
+  for (std::uint64_t seed = 40'001; seed <= (testing::kSanitized ? 40'001 : 40'012); ++seed) {
+    const Outcome outcome = RunSeed(seed);
+    ASSERT_EQ(absl::StrJoin(outcome.violations, "\n"), "") << "seed " << seed;
+    for (const auto& [mark, visits] : outcome.marks.visits()) marks.emplace(mark);
+  }
+  if (testing::kSanitized) return;
+  for (const char* mark : {"reservation confirmed", "reservation cancelled",
+                           "confirmation waited in vain", "holders with different totals"})
+    EXPECT_TRUE(marks.contains(mark)) << mark;
+}
+
 // It takes minutes under a sanitizer.
 TEST(SimTest, DifferentSeedsGiveDifferentTraces_NoSanitizer) {
   std::set<std::uint64_t> hashes;

@@ -34,7 +34,8 @@ std::vector<std::unique_ptr<Invariant>> AllInvariants(Scene& scene) {
                      NewOwnCluster,
                      NewUnanimousStart,
                      NewHeardResults,
-                     NewOffers}) {
+                     NewOffers,
+                     NewReservations}) {
     all.push_back(make(scene));
   }
   return all;

@@ -32,6 +32,7 @@ std::unique_ptr<Invariant> NewOneOutcome(Scene& scene);
 std::unique_ptr<Invariant> NewSnapshots(Scene& scene);
 std::unique_ptr<Invariant> NewMembership(Scene& scene);
 std::unique_ptr<Invariant> NewNaiveLocks(Scene& scene);
+std::unique_ptr<Invariant> NewReservations(Scene& scene);
 std::unique_ptr<Invariant> NewOneCluster(Scene& scene);
 std::unique_ptr<Invariant> NewOneLead(Scene& scene);
 std::unique_ptr<Invariant> NewVersions(Scene& scene);

@@ -1,6 +1,8 @@
 // While all clocks stay within their drift bound, no two guards of one lock are Valid() at the same
 // moment, and the cluster expires no session before its holder's own deadline. An invalid guard
 // never becomes valid again. So a check at each grant and at each expiry is enough.
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "tests/sim/excuses.h"
 #include "tests/sim/invariants/all.h"
@@ -24,14 +26,15 @@ class Holders final : public Invariant {
   }
   void OnShared(const Share& fresh, absl::Span<const Share* const> shares) override {
     if (scene_.plan.wild_clocks || fresh.breakable || !fresh.valid()) return;
-    std::uint64_t taken = fresh.permits;
+    std::uint64_t taken = fresh.permits, total = fresh.total;
     for (const Share* other : shares) {
       if (other->name != fresh.name || other->id == fresh.id || !other->valid()) continue;
       if (excuses::MayBothHold(scene_.facts, fresh.session, other->session)) continue;
       // Reentrant holds of one owner share a token.
       if (other->token == fresh.token) continue;
       taken += other->permits;
-      if (fresh.permits != 0 ? taken <= kPermits : other->shared && fresh.shared) continue;
+      total = std::min(total, other->total);
+      if (fresh.permits != 0 ? taken <= total : other->shared && fresh.shared) continue;
       Fail(absl::StrCat("client ", fresh.client, " has ", fresh.name, " with token ", fresh.token,
                         " while client ", other->client, " has it with token ", other->token));
     }

@@ -5,7 +5,8 @@
 // - Waiters are served in their order, and candidates by priority first.
 // - A waiter that can be served is served soon.
 // - All holders of a shared lock have the same fence.
-// - Each seat has one holder.
+// - Each seat has one holder, and the permits fit under the total of each holder.
+// reservations.cc checks the locks that clients reserve.
 #include <algorithm>
 #include <cstdint>
 #include <list>
@@ -17,6 +18,7 @@
 #include <variant>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "tests/sim/excuses.h"
 #include "tests/sim/invariants/all.h"
@@ -139,6 +141,7 @@ class NaiveLocks final : public Invariant {
       wait.total = acquire->total;
       wait.delay_ns = acquire->delay_ns;
     } else if (const auto* all = std::get_if<AcquireAll>(&command.operation)) {
+      if (absl::StartsWith(all->locks[0].name, kSeatPrefix)) return;
       for (const LockInSet& lock : all->locks) wait.parts.push_back({lock.name, lock.mode});
       wait.delay_ns = all->delay_ns;
     } else if (const auto* campaign = std::get_if<Campaign>(&command.operation)) {
@@ -229,6 +232,7 @@ class NaiveLocks final : public Invariant {
     if (std::erase_if(state_->holders, ends) > 0) scene_.marks.Visit("late attempt overtaken");
   }
   void OnGrant(const SessionEvent& event, const LockGrantedEvent& grant) {
+    if (absl::StartsWith(grant.name, kSeatPrefix)) return;
     const Claim claim{event.session, grant.acquire};
     const auto it = std::find_if(state_->waits.begin(), state_->waits.end(),
                                  [&](const Wait& wait) { return wait.claim == claim; });
@@ -275,6 +279,7 @@ class NaiveLocks final : public Invariant {
       if (std::holds_alternative<LockGranted>(reply.result)) Share(*downgrade);
     } else if (const auto* broken = std::get_if<BreakLock>(&command.operation)) {
       if (!std::holds_alternative<LockBroken>(reply.result)) return;
+      if (absl::StartsWith(broken->name, kSeatPrefix)) return;
       if (broken->kind == ObjectKind::kOperation) return Finish(broken->token);
       // A repeat gets the earlier answer and has no effect.
       if (!state_->seen.insert({command.session, command.sequence}).second) return;
@@ -393,7 +398,7 @@ class NaiveLocks final : public Invariant {
     std::map<std::string, std::vector<const Holder*>> by_name;
     for (const Holder& holder : state_->holders) by_name[holder.part.name].push_back(&holder);
     for (const auto& [name, holders] : by_name) {
-      std::uint64_t taken = 0;
+      std::uint64_t taken = 0, total = holders[0]->total;
       std::set<std::uint64_t> seats;
       for (const Holder* holder : holders) {
         const Holder& first = *holders[0];
@@ -410,7 +415,9 @@ class NaiveLocks final : public Invariant {
           return wrong(absl::StrCat(", of another fence: ", holder->fence, ", ", first.fence));
         if (holder->part.mode != LockMode::kPermits) continue;
         taken += holder->permits;
-        if (holder->total != first.total || taken > first.total) return wrong(", of too few");
+        if (holder->total != total) scene_.marks.Visit("holders with different totals");
+        total = std::min(total, holder->total);
+        if (taken > total) return wrong(", of too few");
         if (!seats.insert(holder->seat).second || holder->seat >= holder->total)
           return wrong(absl::StrCat(", on seat ", holder->seat));
       }
@@ -423,13 +430,14 @@ class NaiveLocks final : public Invariant {
       for (const Wait& other : state_->waits) {
         if (&other != &wait && Wants(other, part.name) && Before(other, wait)) return false;
       }
-      std::uint64_t taken = 0;
+      std::uint64_t taken = 0, total = wait.total;
       for (const Holder& holder : state_->holders) {
         if (holder.part.name != part.name || holder.deadline_at_ns <= now_ns_) continue;
         if (holder.part.mode == LockMode::kExclusive || holder.part.mode != part.mode) return false;
         taken += holder.permits;
+        total = std::min(total, holder.total);
       }
-      if (part.mode == LockMode::kPermits && taken + wait.permits > wait.total) return false;
+      if (part.mode == LockMode::kPermits && taken + wait.permits > total) return false;
     }
     return true;
   }
