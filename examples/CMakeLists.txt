@@ -85,6 +85,11 @@ function(tenure_service_schema name)
   target_link_libraries(${name}_schema PUBLIC gRPC::grpc++ protobuf::libprotobuf)
 endfunction()
 
+if(TENURE_BUILD_SQLITE)
+  tenure_service_schema(seats)
+  tenure_program(seats SOURCES seats/seats.cc DEPS seats_schema tenure::all ${tenure_sqlite_target})
+endif()
+
 if(pqxx_FOUND)
   tenure_service_schema(orders)
   tenure_program(orders SOURCES orders/orders.cc DEPS orders_schema tenure::all PkgConfig::pqxx)

@@ -8,12 +8,12 @@ tenure_service_schema(payments)
 tenure_program(payments SOURCES payments/payments.cc DEPS payments_schema tenure::all ${tenure_sqlite_target})
 tenure_test_code(payments_program)
 
-tenure_test(examples_test SOURCES examples_test.cc first_lock_test.cc services_test.cc
-  DEPS process_harness payments_schema gRPC::grpc++ ${tenure_sqlite_target} PROCESS USES_TREE
+tenure_test(examples_test SOURCES examples_test.cc first_lock_test.cc seats_test.cc services_test.cc
+  DEPS process_harness payments_schema seats_schema gRPC::grpc++ ${tenure_sqlite_target} PROCESS USES_TREE
   SLOW EventConsumerTest.* RedisFailoverTest.* */PostgreSQL IncidentTest.* MonitoringTest.*)
 add_dependencies(examples_test
   account_program consumer_program count_under_lock_program payments_program routed_accounts_program scheduler_program
-  first_lock_program tenure_program twenty_lines_program)
+  first_lock_program seats_program tenure_program twenty_lines_program)
 
 # The unit test of the payments service. It starts no processes.
 tenure_add_to_test(api_test SOURCES payments_test.cc DEPS payments_schema tenure_testing tenure::all ${tenure_sqlite_target})
