@@ -13,6 +13,8 @@
 #   bench/run.sh --rebalance      measures joins and leaves of work groups (--times=N, default 10); writes no file
 #   bench/run.sh --overload       offers up to four times the capacity (--seconds=8, --rounds=3), and writes only overload.svg;
 #                                 --against=COMMIT adds that commit's members and client
+#   bench/run.sh --deployments    deploys and kills replicas under dns:// (--rounds=3), and measures the leader's
+#                                 CPU time with many (--replicas=100, --seconds=20); writes no file
 #   bench/run.sh --languages      times a lock cycle in C++, C, C++17 and Python (--rounds=N, default 15); writes no file
 #   bench/run.sh --postgres       compares the kit for PostgreSQL with a plain table of keys, with its data in /var/tmp; writes no file
 #   bench/run.sh --keys=N         fills three members with disks with N idempotency keys, and disturbs them; writes no file
@@ -51,7 +53,8 @@ mode= quick= transport= against= new_grpc= compares= directory= preset=bench pas
 for argument in "$@"; do
   case $argument in
     --help | -h) sed -n '2,/^set /s/^# \{0,1\}//p' "$0"; exit 0 ;;
-    --peers | --tls | --instructions | --takeover | --restart | --rebalance | --overload | --languages | --postgres)
+    --peers | --tls | --instructions | --takeover | --restart | --rebalance | --overload | --deployments | \
+      --languages | --postgres)
       [ -z "$mode" ] || usage "give only one of --$mode and $argument"
       mode=${argument#--} ;;
     --keys=*)
@@ -76,6 +79,7 @@ case $mode in
   "" | peers) [ -z "$transport" ] || usage "choose the transport with --systems or --benchmark_filter" ;;
   restart | rebalance | keys | languages | postgres) [ -z "$compares" ] || usage "--$mode measures one cluster of this build" ;;
   overload) [ -z "$transport" ] || usage "--overload uses the default transports" ;;
+  deployments) [ -z "$transport$compares" ] || usage "--deployments measures this build, with the default transports" ;;
 esac
 [[ -z $new_grpc || $mode =~ ^(peers|tls|instructions)$ ]] || usage "--$mode does not take --new-grpc"
 [[ $preset = bench || $* != *--pacing-off=* ]] || usage "only the preset bench can switch pacing rules off"
@@ -133,6 +137,11 @@ case $mode in
     targets=(tenure_offer_program tenure_program)
     command=(env PYTHONPATH=bench python3 -B bench/overload/run.py --bin="$bin" --svg=build/release/overload.svg)
     short=(--seconds=0.5 --rounds=1) ;;
+  deployments)
+    targets=(replica_program tenure_part_c tenure_program)
+    command=(env PYTHONPATH="$PWD/src/python:$PWD/tests/network:$PWD/tests/support"
+      LD_LIBRARY_PATH="$PWD/build/$preset/lib" python3 -B bench/deployments/run.py --bin="$bin")
+    short=(--rounds=1 --replicas=20 --seconds=2) ;;
   postgres)
     tests/setup.sh bench
     targets=(tenure_keys_program tenure_program)
