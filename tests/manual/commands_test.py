@@ -117,6 +117,15 @@ class CommandsTest(unittest.TestCase):
         self.assertIn('500000', self.run_script(block('show_and_raise_limits')))
         self.assertIn('orders.example.com', self.run_script(block('set_client_quotas')))
 
+    def test_pipeline_keeps_its_environment_between_steps(self):
+        self.one_member()
+        self.program('make', 'echo "made $1"')
+        deploy, test = block('reserve_in_shell').splitlines()
+        self.assertIn('made deploy', self.run_script(deploy))
+        self.assertEqual(self.attempt('tenure lock staging --try -- true')[0], 75)
+        self.assertIn('made test', self.run_script(test))
+        self.run_script('tenure lock staging --try -- true')
+
     def test_shared_values(self):
         self.one_member()
         self.assertRegex(self.run_script(block('values_in_shell')),

@@ -6,7 +6,9 @@
 #include <atomic>
 #include <cstdlib>
 #include <memory>
+#include <semaphore>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "absl/time/clock.h"
@@ -116,6 +118,44 @@ TEST(ManualFragment, LockIsHeldDuringTheUpdateAndFreeAfterwards) {
   EXPECT_OK(run_function());
   EXPECT_GT(used, first);
   EXPECT_OK(coordinator.mutex("invoices/42").TryLock());
+}
+
+TEST(ManualFragment, OnlyTheBookingGetsItsReservedSeats) {
+  const Coordinator coordinator = Open("memory:").value();
+  const std::vector<LockInSet> names = {{"seats/1"}, {"seats/2"}};
+  std::string sold_to;
+  const auto AnyIsSold = [&](const auto& /*names*/) { return !sold_to.empty(); };
+  const auto ChargeAndSell = [&](const std::string& booking, Revision /*token*/) {
+    sold_to = booking;
+    return absl::OkStatus();
+  };
+  const auto reserve = [&](const std::string& booking) -> absl::Status {
+#include "blocks/reserve_seats.inc"
+  };
+  const auto confirm = [&](const std::string& booking) -> absl::Status {
+#include "blocks/confirm_seats.inc"
+  };
+  ASSERT_OK(reserve("alice"));
+  EXPECT_TRUE(absl::IsAborted(coordinator.mutex("seats/2").TryLock().status()));
+  EXPECT_TRUE(absl::IsNotFound(confirm("bob")));
+  EXPECT_OK(confirm("alice"));
+  EXPECT_EQ(sold_to, "alice");
+}
+
+// The test decides when the second is over.
+std::binary_semaphore second_ends(0);
+constexpr auto SleepFor = [](absl::Duration /*second*/) { second_ends.acquire(); };
+
+TEST(ManualFragment, RateLimitKeepsEachPermitAfterItsCall) {
+  const Semaphore semaphore = Open("memory:")->semaphore("provider", 1);
+  const auto SendRequest = [] { return absl::OkStatus(); };
+  const auto call = [&]() -> absl::Status {
+#include "blocks/limit_rate.inc"
+  };
+  ASSERT_OK(call());
+  EXPECT_TRUE(absl::IsAborted(semaphore.TryAcquire().status()));
+  second_ends.release();
+  EXPECT_OK(semaphore.Acquire());
 }
 
 #if __has_include(<asio.hpp>)
