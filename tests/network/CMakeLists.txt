@@ -16,9 +16,12 @@ if(TENURE_BUILD_GRPC AND TENURE_BUILD_SQLITE AND NOT TENURE_SANITIZE)
       COMMAND python3 -B volunteers/${subject}_test.py ${PROJECT_BINARY_DIR}/bin
       DEPS tenure_program replica_program PROCESS SLOW)
   endforeach()
+  add_library(heap_meter MODULE EXCLUDE_FROM_ALL volunteers/heap_meter.cc)
+  target_link_libraries(heap_meter PRIVATE tenure_build_flags Threads::Threads)
+  set_target_properties(heap_meter PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
   tenure_script_test(network_scripts.volunteers_leaks
     COMMAND python3 -B volunteers/leaks_test.py ${PROJECT_BINARY_DIR}/bin
-    DEPS tenure_program replica_program PROCESS RUN_SERIAL SLOW TIMEOUT 1800)
+    DEPS heap_meter tenure_program replica_program PROCESS RUN_SERIAL SLOW TIMEOUT 1800)
   if(TARGET tenure::c)
     tenure_script_test(network_scripts.volunteers_full_store
       COMMAND python3 -B volunteers/full_store_test.py ${PROJECT_BINARY_DIR}/bin

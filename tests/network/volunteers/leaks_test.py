@@ -2,6 +2,7 @@
 import collections
 import os
 import re
+import sys
 import time
 from pathlib import Path
 
@@ -10,9 +11,8 @@ from scene import Scene, main, processes
 REPLICAS = 1000
 BATCH = 10
 VOTING_PAIRS = 2  # in each batch
-# By default, glibc keeps the memory of the busiest moment. With these settings it returns most of what is freed.
-RETURNS_FREED_MEMORY = 'glibc.malloc.mmap_threshold=8192:glibc.malloc.trim_threshold=8192:glibc.malloc.arena_max=1'
-MEMORY_TOLERANCE_KIB = 2048
+# The state machine keeps the last 1,024 sessions that have ended, and its history.
+MEMORY_TOLERANCE_KIB = 3072
 QUIET_SECONDS = 10
 TCP_SYN_SENT = '02'
 DIALS_END_AFTER_SECONDS = 60  # kTellVolunteerFor of src/member/membership/removal.cc
@@ -25,7 +25,7 @@ def read_proc(pod, name):
 
 
 def memory_kib(pod):
-    return int(re.search(r'RssAnon:\s+(\d+) kB', read_proc(pod, 'status'))[1])
+    return int(re.findall(r'heap in use: (\d+) bytes', pod.log())[-1]) // 1024
 
 
 def descriptors(pod):
@@ -83,10 +83,11 @@ class LeaksTest(Scene):
 
     def test_voter_has_the_same_memory_descriptors_and_dials_after_1000_replicas_as_after_ten(self):
         platform = self.platform
-        platform.variables['GLIBC_TUNABLES'] = RETURNS_FREED_MEMORY
-        self.begin(1)
-        del platform.variables['GLIBC_TUNABLES']
-        self.veteran, = platform.pods
+        self.veteran = platform.create()
+        self.veteran.start(['env', f'LD_PRELOAD={Path(sys.argv[1]).resolve()}/heap_meter.so', 'replica'])
+        platform.await_log([self.veteran], '`tenure init`')
+        platform.run('tenure', 'init')
+        self.create_state()
         self.veteran_id = platform.status()['leader']
         platform.await_ready(platform.add(BATCH))
         former_voters = self.replace_batch()
