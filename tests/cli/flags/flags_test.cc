@@ -338,7 +338,7 @@ TEST(Flags, VersionFlagGivesReleaseAndFormatVersionsAndStatusZero) {
   EXPECT_EQ(ending.status, 0);
   EXPECT_EQ(ending.text, absl::StrCat("tenure ", TENURE_VERSION_MAJOR, ".", TENURE_VERSION_MINOR,
                                       ".", TENURE_VERSION_PATCH,
-                                      "\nwire protocol 1\nmachine version 6\ndata format 3"));
+                                      "\nwire protocol 1\nmachine version 7\ndata format 3"));
 }
 
 TEST(Flags, LockParsesSharedAndPermits) {
