@@ -164,7 +164,10 @@ class SeatService final : public Seats::CallbackService {
       return Withdraw(ledger, order) ? absl::NotFoundError("the booking is over")
                                      : absl::OkStatus();
     };
-    if (ledger.HasBought(order.id)) co_return absl::OkStatus();
+    if (ledger.HasBought(order.id)) {  // an earlier attempt has died after the sale
+      if (seats.ok()) (co_await tenure::co::Reserve(*seats, absl::ZeroDuration())).IgnoreError();
+      co_return absl::OkStatus();
+    }
     if (!seats.ok()) co_return absl::IsNotFound(seats.status()) ? give_up() : seats.status();
     After("locking");
     // This covers the payment and its retries.
