@@ -27,12 +27,13 @@
 # For --peers, --tls and --instructions; alone, each implies --peers:
 #   --shapes=A,B        of zones, zones-threads, zones-handover, zones-once,
 #                       processes, one, leader, threads, members, replicas, replica-threads, rate, handover, dropped,
-#                       dropped-processes, routed-100, routed-90, routed-50, routed-0, pair, once, once-processes, callbacks, memory
-#                       and memory-threads. With -busy, as in rate-busy, a shape runs beside one spinning process for each core
+#                       dropped-processes, routed-100, routed-90, routed-50, routed-0, pair, once, once-processes, callbacks, peak,
+#                       peak-16, memory and memory-threads.
+#                       With -busy, as in rate-busy, a shape runs beside one spinning process for each core
 #   --round-trip-ms=MS  the delay between the hosts of the shapes `zones` (default 10)
 #   --per-second=N      the cycles a second of the shape `rate` (default 1000)
-#   --systems=A,B       of grpc, http2, redlock, wait (Redis with WAIT), redis, grpc-disk, http2-disk, redlock-disk, wait-disk,
-#                       on-etcd (Tenure on etcd), etcd, new-etcd and zookeeper
+#   --systems=A,B       of default, grpc, http2, redlock, wait (Redis with WAIT), redis, default-disk, grpc-disk, http2-disk,
+#                       redlock-disk, wait-disk, on-etcd (Tenure on etcd), etcd, new-etcd and zookeeper
 #   --against=COMMIT    adds that commit's Tenure; or give the prefix of an installed one
 #   --against-name=NAME that build's name in the tables
 #   --new-grpc          adds each system on gRPC with conda-forge's current version of that library; needs micromamba
@@ -99,6 +100,7 @@ TMPDIR=$(mktemp -d "$PWD/build/release/bench-XXXXXX")
 export TMPDIR
 trap 'rm -rf "$TMPDIR"' EXIT
 
+[ "$transport" = http2 ] && system=http2 || system=default
 bin=build/$preset/bin
 json=build/release/bench.json
 targets=(tenure_compare_program tenure_load_program tenure_program)
@@ -113,13 +115,13 @@ case $mode in
   peers)
     tests/setup.sh bench || echo "Going on with the peers that are installed." >&2
     command+=(--svg=build/release/bench.svg)
-    short+=("--systems=grpc,http2,redlock,wait,redis") ;;
+    short+=("--systems=default,http2,redlock,wait,redis") ;;
   tls)
     examples/certificates.sh "$TMPDIR/certificates" n1 n2 n3 --client=client >/dev/null
-    command+=(--certificates="$TMPDIR/certificates" --systems="${transport:-grpc}" "--shapes=processes,one,threads,callbacks") ;;
+    command+=(--certificates="$TMPDIR/certificates" --systems="$system" "--shapes=processes,one,threads,callbacks") ;;
   instructions)
     tests/setup.sh bench
-    command+=(--instructions --systems="${transport:-grpc}" "--shapes=one,callbacks" --seconds=30)
+    command+=(--instructions --systems="$system" "--shapes=one,callbacks" --seconds=30)
     short=(--seconds=10) ;;
   takeover)
     targets=(tenure_takeover_program tenure_driven_replica_program tenure_program)

@@ -13,7 +13,8 @@
 #             conda-forge into build/tools. Also the etcd of Debian's suite forky, which is only unpacked there
 #     postgres  PostgreSQL and its clients for C++. `ci` includes it
 #     site    MkDocs and Doxygen, which build the site of the manual. `ci` includes it
-#     bench   Redis, etcd, ZooKeeper and PostgreSQL, which the benchmarks measure against
+#     bench   Redis, etcd, ZooKeeper and PostgreSQL, which the benchmarks measure against. If micromamba is there, also
+#             conda-forge's newest Redis, in build/tools
 #   tests/setup.sh --trial        installs only what examples/local_cluster.sh needs
 set -eu
 
@@ -39,7 +40,7 @@ fi
 [ "$*" != --trial ] || shift
 
 site="mkdocs mkdocs-material python3-pymdownx python3-pygments doxygen"
-tools=
+tools= redis=
 for group in "$@"; do
   case $group in
     ci) packages="$packages clang-format-22 clang-22 clang-tidy-22 libclang-rt-22-dev lld llvm-22
@@ -54,7 +55,8 @@ for group in "$@"; do
     site) packages="$packages $site" ;;
     tools) tools=$(cd "$(dirname "$0")/.." && pwd)/build/tools ;;
     bench) packages="$packages redis-server python3-redis etcd-server zookeeper libzookeeper-mt-dev valgrind
-      postgresql libpq-dev pgbouncer python3-psycopg" ;;
+      postgresql libpq-dev pgbouncer python3-psycopg"
+      redis=$(cd "$(dirname "$0")/.." && pwd)/build/tools/redis ;;
     *) echo "tests/setup.sh: unknown group '$group'; use ci, tools, postgres, site or bench" >&2; exit 64 ;;
   esac
 done
@@ -69,6 +71,9 @@ if [ -n "$tools" ]; then
   [ -x "$tools/compose/bin/docker-compose" ] || from_conda_forge "$tools/compose" docker-compose
   [ -e "$tools/old_curl/lib/libcurl.so.4" ] || from_conda_forge "$tools/old_curl" libcurl=7.81
   [ -e "$tools/abseil/include/absl" ] || from_conda_forge "$tools/abseil" libabseil
+fi
+if [ -n "$redis" ] && [ ! -x "$redis/bin/redis-server" ] && command -v micromamba >/dev/null; then
+  from_conda_forge "$redis" redis-server
 fi
 
 if ! command -v dpkg-query >/dev/null 2>&1; then

@@ -40,6 +40,7 @@ void PrintInstructions(const Shape& shape, System system, double seconds) {
   prefix.insert(prefix.end(), {"/usr/bin/valgrind", "--quiet", "--tool=callgrind",
                                "--callgrind-out-file=" + dumps.path() + "/%p"});
   system.options.flags = {"--election-timeout=3s"};  // callgrind makes the members 50 times slower
+  ForgetChildErrors();
   Trial trial(shape, system);
   TellCallgrind(trial, "zero");
   const double cycles = trial.Measure(0, seconds).cycles_per_second * seconds;

@@ -1,10 +1,15 @@
 // tenure_compare: measures systems in turn under the same shapes of load (bench/README.md).
 #include <CLI/CLI.hpp>
-#include <cstddef>
+#include <algorithm>
+#include <chrono>
 #include <cstdio>
 #include <cstdlib>
+#include <deque>
+#include <filesystem>
+#include <ranges>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "bench/compare/callgrind.h"
@@ -27,21 +32,74 @@ struct RunOptions {
   bool instructions = false;
 };
 
+// A system, and the number of workers in each of its processes.
+using Entrant = std::pair<System, int>;
+
+// Short turns steady the ratios of a peak. But a sync would go on while its process is stopped.
+bool TakesTurns(const Shape& shape, const System& system) {
+  return !shape.depths.empty() && !system.options.disk;
+}
+
+std::vector<Figures> MeasureEach(Shape shape, const std::vector<Entrant>& entrants,
+                                 const RunOptions& options) {
+  std::vector<Figures> all(entrants.size());
+  std::vector<Figures*> of_turns;
+  for (const auto& [entrant, figures] : std::views::zip(entrants, all)) {
+    const System& system = entrant.first;
+    if (TakesTurns(shape, system)) continue;
+    ForgetChildErrors();
+    shape.workers = entrant.second;
+    Trial trial(shape, system);
+    if (system.client == "zookeeper") trial.WarmUpServers(options.java_warmup);
+    figures = trial.Measure(options.warmup, options.seconds);
+  }
+  ForgetChildErrors();
+  std::deque<Trial> trials;
+  for (const auto& [entrant, figures] : std::views::zip(entrants, all)) {
+    if (!TakesTurns(shape, entrant.first)) continue;
+    shape.workers = entrant.second;
+    trials.emplace_back(shape, entrant.first);
+    of_turns.push_back(&figures);
+  }
+  if (trials.empty()) return all;
+  for (const auto& [place, figures] :
+       std::views::zip(of_turns, Trial::MeasureInTurns(trials, options.warmup, options.seconds)))
+    *place = figures;
+  return all;
+}
+
+// The runs that choose a depth do not count, because the best of several is partly luck.
+int BestWorkers(const Shape& shape, const System& system, const RunOptions& options) {
+  if (shape.depths.empty()) return shape.workers;
+  std::vector<Entrant> candidates;
+  for (const int depth : shape.depths) {
+    if (depth <= system.depth_max) candidates.emplace_back(system, depth);
+  }
+  if (candidates.size() == 1) return candidates.front().second;
+  return std::ranges::max(MeasureEach(shape, candidates, options), {}, &Figures::cycles_per_second)
+      .workers;
+}
+
 // Each round runs all systems, so that a change in the machine's speed affects them all. Every
 // second round runs them backwards, so that no system always follows the same one.
 Json Compare(const Comparison& comparison, const RunOptions& options) {
-  const std::size_t count = comparison.systems.size();
-  std::vector<std::vector<Figures>> rounds(count);
+  std::vector<Entrant> entrants;
+  for (const System& system : comparison.systems)
+    entrants.emplace_back(system, BestWorkers(comparison.shape, system, options));
+  std::vector<std::vector<Figures>> rounds(entrants.size());
   for (int round = 0; round < options.rounds; ++round) {
-    for (std::size_t i = 0; i < count; ++i) {
-      const std::size_t s = round % 2 == 0 ? i : count - 1 - i;
-      const System& system = comparison.systems[s];
-      Trial trial(comparison.shape, system);
-      if (system.client == "zookeeper") trial.WarmUpServers(options.java_warmup);
-      rounds[s].push_back(trial.Measure(options.warmup, options.seconds));
-    }
+    std::vector<Figures> measured = MeasureEach(comparison.shape, entrants, options);
+    if (round % 2 == 1) std::ranges::reverse(measured);
+    for (const auto& [own, figures] : std::views::zip(rounds, measured)) own.push_back(figures);
+    std::ranges::reverse(entrants);
   }
   return Summarize(comparison, rounds);
+}
+
+// The first line that the program prints for --version.
+std::string VersionOf(const std::string& program) {
+  if (!std::filesystem::exists(program)) return "not installed";
+  return Process({program, "--version"}).ReadLine(Trial::Clock::now() + std::chrono::minutes(1));
 }
 
 void CompareAll(const std::vector<Comparison>& plan, const RunOptions& options) {
@@ -51,12 +109,16 @@ void CompareAll(const std::vector<Comparison>& plan, const RunOptions& options) 
            {"java_warmup_seconds", options.java_warmup},
            {"rounds", options.rounds},
            {"cores", std::thread::hardware_concurrency()},
+           {"redis", VersionOf(RedisProgram())},
+           {"etcd", VersionOf(kEtcdProgram)},
+           {"new_etcd", VersionOf(kNewEtcdProgram)},
            {"pacing_off_everywhere", pacing_off == nullptr ? "" : pacing_off}};
   std::printf(
       "Medians of %d rounds of %g s. CPU is in us for a cycle; a member with working threads "
       "counts as a client.\n"
-      "Tenure's clients use the default transport of their build.\n",
-      options.rounds, options.seconds);
+      "Redis: %s\netcd: %s\nnewer etcd: %s\n",
+      options.rounds, options.seconds, all["redis"].get<std::string>().c_str(),
+      all["etcd"].get<std::string>().c_str(), all["new_etcd"].get<std::string>().c_str());
   for (const Comparison& comparison : plan) {
     std::fflush(stdout);
     all["shapes"].push_back(Compare(comparison, options));

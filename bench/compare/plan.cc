@@ -64,6 +64,14 @@ std::vector<Shape> IdleShapes(const PlanOptions& options) {
         .members = kReplicas,
         .round_trip_us = static_cast<int>(1000 * options.round_trip_ms)};
   };
+  const auto peak = [](const char* name, const char* title, std::vector<int> depths) {
+    return Shape{.name = name,
+                 .title = StrCat(title, " in flight in each of three replicas or clients"),
+                 .work = "callbacks",
+                 .processes = 3,
+                 .members = kReplicas,
+                 .depths = std::move(depths)};
+  };
   return {
       zones("zones", "a thread in each, with its own lock", "own_lock", 1),
       zones("zones-threads", "16 threads in each, with their own locks", "own_lock", 16),
@@ -106,6 +114,8 @@ std::vector<Shape> IdleShapes(const PlanOptions& options) {
       {"once-processes", StrCat("idempotent operations of ", processes, " client processes"),
        "execute", processes},
       {"callbacks", "1,024 cycles in flight on one connection", "callbacks", 1, 1024},
+      peak("peak", "the best number of cycles", {64, 256, 1024, 4096}),
+      peak("peak-16", "16 cycles", {16}),
       {"memory", "memory:, one thread", "own_lock", 1, 1, kNone},
       {"memory-threads", StrCat("memory:, ", threads, " threads, a lock each"), "own_lock", 1,
        threads, kNone},
@@ -125,31 +135,44 @@ std::vector<Shape> AllShapes(const PlanOptions& options) {
   return shapes;
 }
 
-System Tenure(const std::string& bin, bool http2, bool disk) {
-  System system{.name = StrCat(http2 ? "http2" : "grpc", disk ? "-disk" : ""),
-                .title = StrCat("Tenure, 3 members on ", http2 ? "http2" : "gRPC",
+// By default, members use gRPC's library, and clients use `http2`.
+System Tenure(const std::string& bin, const std::string& transport, bool disk) {
+  System system{.name = StrCat(transport.empty() ? "default" : transport, disk ? "-disk" : ""),
+                .title = StrCat("Tenure, 3 members, ",
+                                transport.empty() ? "default transports" : "all on " + transport,
                                 disk ? ", disks" : ", in memory"),
-                .options = {.bin = bin, .http2 = http2, .disk = disk},
+                .options = {.bin = bin, .transport = transport, .disk = disk},
                 .references = {"redlock", "wait", "redis"}};
   if (disk) system.references = {"redlock-disk", "wait-disk", "etcd", "new-etcd", "zookeeper"};
   return system;
 }
 
+// With more in flight, a cycle would outlast a run.
+System Etcd(const char* name, const char* title, const TenureServers::Options& options) {
+  return {.name = name,
+          .title = StrCat(title, ", 3 members, disks"),
+          .client = "etcd",
+          .options = options,
+          .depth_max = 256};
+}
+
 std::vector<System> AllSystems(const std::string& bin) {
   const TenureServers::Options memory = {.bin = bin};
   const TenureServers::Options disks = {.bin = bin, .disk = true};
-  return {Tenure(bin, false, false),
-          Tenure(bin, true, false),
+  return {Tenure(bin, "", false),
+          Tenure(bin, "grpc", false),
+          Tenure(bin, "http2", false),
           {"redlock", "Redlock, 3 servers, in memory", "redlock", memory},
           {"wait", "Redis with WAIT, 3 servers, in memory", "wait", memory},
           {"redis", "Redis, 1 server, in memory", "redis", memory},
-          Tenure(bin, false, true),
-          Tenure(bin, true, true),
+          Tenure(bin, "", true),
+          Tenure(bin, "grpc", true),
+          Tenure(bin, "http2", true),
           {"redlock-disk", "Redlock, 3 servers, disks", "redlock", disks},
           {"wait-disk", "Redis with WAIT, 3 servers, disks", "wait", disks},
           {"on-etcd", "Tenure on etcd, 3 members, disks", "on-etcd", disks, {"etcd"}},
-          {"etcd", "etcd, 3 members, disks", "etcd", disks},
-          {"new-etcd", "newer etcd, 3 members, disks", "etcd", disks},
+          Etcd("etcd", "etcd", disks),
+          Etcd("new-etcd", "newer etcd", disks),
           {"zookeeper", "ZooKeeper, 3 servers, disks", "zookeeper", disks}};
 }
 
@@ -163,13 +186,15 @@ bool CanDo(const System& system, const std::string& work) {
   if (work == "dropped_lock") return UsesRedis(system);
   if (work == "routed") return system.client == "redis";
   if (work == "execute") return system.client != "redlock";  // it stores no outcomes
+  if (work == "callbacks")
+    return system.client == "redis" || system.client == "redlock" || system.client == "etcd";
   return work == "shared_lock";
 }
 
 // Whether tenure_load has the system's client, and this machine its server.
 bool IsInstalled(const System& system) {
 #ifdef TENURE_BENCH_REDIS
-  if (UsesRedis(system)) return std::filesystem::exists(kRedisProgram);
+  if (UsesRedis(system)) return std::filesystem::exists(RedisProgram());
 #endif
 #ifdef TENURE_BENCH_ETCD
   if (system.name == "new-etcd") return std::filesystem::exists(kNewEtcdProgram);
@@ -201,7 +226,7 @@ void AddVariants(const System& system, const PlanOptions& options, std::vector<S
     systems.push_back(Variant(system, "no-" + together, "without " + together));
     systems.back().options.prefix = {"/usr/bin/env", "TENURE_PACING_OFF=" + rules};
   }
-  if (!options.new_grpc.empty() && !system.options.http2) {
+  if (!options.new_grpc.empty() && system.options.transport != "http2") {
     systems.push_back(Variant(system, "new", "current gRPC"));
     System& added = systems.back();
     added.options.bin = options.new_grpc;
@@ -219,8 +244,7 @@ void AddVariants(const System& system, const PlanOptions& options, std::vector<S
 
 // The other build of Tenure, in the place of `system`.
 System Against(System system, const PlanOptions& options) {
-  system.name = StrCat(options.against_name, system.options.http2 ? "-http2" : "",
-                       system.options.disk ? "-disk" : "");
+  system.name = StrCat(options.against_name, "-", system.name);
   system.title.insert(std::string("Tenure").size(), " " + options.against_name);
   system.options.bin = options.against;
   system.is_other_build = true;
@@ -254,12 +278,8 @@ std::vector<System> NetworkSystems(const PlanOptions& options) {
     }
     const bool is_tenure = system.client == "tenure";
     if (is_tenure && !options.against.empty()) {
-      System other =
-          Against(Tenure(options.bin, system.options.http2, system.options.disk), options);
-      system.references.push_back(other.name);
-      if (std::none_of(systems.begin(), systems.end(),
-                       [&](const System& one) { return one.name == other.name; }))
-        systems.push_back(std::move(other));
+      systems.push_back(Against(system, options));
+      system.references.push_back(systems.back().name);
     }
     systems.push_back(system);
     if (is_tenure) AddVariants(system, options, systems);

@@ -2,6 +2,7 @@
 #ifndef TENURE_BENCH_COMPARE_PLAN_H_
 #define TENURE_BENCH_COMPARE_PLAN_H_
 
+#include <limits>
 #include <string>
 #include <vector>
 
@@ -28,6 +29,8 @@ struct Shape {
   int per_second = 0;       // the fixed rate of all threads together; 0: as fast as they can
   bool busy_cores = false;  // beside one spinning process for each core
   int round_trip_us = 0;    // above 0: each of the three processes is in one of the Zones
+  // Not empty: each system gets the one of these numbers of workers that suits it best.
+  std::vector<int> depths = {};
 
   bool is_embedded() const {
     return members == Members::kEmbedded || members == Members::kReplicas;
@@ -42,6 +45,7 @@ struct System {
   std::vector<std::string> references = {};  // the names of the systems that it is compared with
   int keep_ms = 0;                           // for the work `routed`
   bool is_other_build = false;               // the Tenure of --against
+  int depth_max = std::numeric_limits<int>::max();  // the highest of Shape::depths that it tries
 };
 
 // One table of the report.
@@ -57,9 +61,10 @@ struct PlanOptions {
       "zones,zones-threads,zones-handover,zones-once,"
       "processes,one,leader,threads,members,replicas,replicas-busy,replica-threads,rate,rate-busy,"
       "handover,dropped,dropped-processes,routed-100,"
-      "routed-90,routed-50,routed-0,pair,once,once-processes,callbacks,memory,memory-threads";
+      "routed-90,routed-50,routed-0,pair,once,once-processes,callbacks,peak,peak-16,"
+      "memory,memory-threads";
   std::string systems =
-      "grpc,http2,redlock,wait,redis,grpc-disk,http2-disk,redlock-disk,wait-disk,"
+      "default,grpc,http2,redlock,wait,redis,default-disk,http2-disk,redlock-disk,wait-disk,"
       "on-etcd,etcd,new-etcd,zookeeper";
   std::string pacing_off;
   std::string certificates;

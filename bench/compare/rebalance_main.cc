@@ -176,7 +176,7 @@ int Main(int argc, char** argv) {
     return app.exit(error) == 0 ? 0 : 64;
   }
   grpc::SilenceGrpc();
-  const TenureServers cluster({.bin = bin, .http2 = transport == "http2"});
+  const TenureServers cluster({.bin = bin, .transport = transport == "http2" ? transport : ""});
   std::printf(
       "Three members in memory, on %s. Medians; the CPU time is that of all members of the "
       "group.\n",

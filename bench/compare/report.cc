@@ -30,6 +30,7 @@ Json Spread(std::vector<double> values) {
 Json Row(const System& system, const std::vector<Figures>& rounds) {
   Json row{{"system", system.name},
            {"title", system.title},
+           {"workers", rounds.front().workers},
            {"disk", system.options.disk},
            {"other_build", system.is_other_build},
            {"ratios", Json::array()}};
@@ -61,6 +62,7 @@ constexpr Compared kCompared[] = {
 Json Ratios(const std::vector<Figures>& ours, const std::vector<Figures>& theirs) {
   Json all;
   for (const Compared& figure : kCompared) {
+    if (figure.of(theirs.front()) == 0) continue;  // it was not measured
     std::vector<double> ratios;
     for (std::size_t r = 0; r < ours.size(); ++r)
       ratios.push_back(figure.of(ours[r]) / figure.of(theirs[r]));
@@ -114,7 +116,6 @@ Json Summarize(const Comparison& comparison, const std::vector<std::vector<Figur
   Json summary{{"shape", shape.name},
                {"title", shape.title},
                {"processes", shape.processes},
-               {"workers", shape.workers},
                {"per_second", shape.per_second}};
   for (std::size_t s = 0; s < systems.size(); ++s) {
     Json row = Row(systems[s], rounds[s]);
@@ -131,14 +132,15 @@ Json Summarize(const Comparison& comparison, const std::vector<std::vector<Figur
 
 void PrintTable(const Json& summary) {
   const auto text = [](const Json& value) { return value.get_ref<const std::string&>().c_str(); };
-  std::printf("\n%s: %s\n  %-58s %10s %10s %10s %10s %10s %10s %10s %10s\n", text(summary["shape"]),
-              text(summary["title"]), "", "cycles/s", "p50 us", "p99 us", "p99.9 us", "client CPU",
-              "server CPU", "messages", "slowest %");
+  std::printf("\n%s: %s\n  %-58s %7s %10s %10s %10s %10s %10s %10s %10s %10s\n",
+              text(summary["shape"]), text(summary["title"]), "", "workers", "cycles/s", "p50 us",
+              "p99 us", "p99.9 us", "client CPU", "server CPU", "messages", "slowest %");
   for (const Json& row : summary["systems"]) {
-    std::printf("  %-58s", text(row["title"]));
+    std::printf("  %-58s %7d", text(row["title"]), row["workers"].get<int>());
     for (const auto& [name, figure] : kFigures) {
       const double median = row[name]["median"];
-      std::printf(" %10.*f", median < 100 ? 1 : 0, median);
+      const int decimals = median < 1 ? 2 : median < 100 ? 1 : 0;
+      median == 0 ? std::printf(" %10s", "-") : std::printf(" %10.*f", decimals, median);
     }
     std::printf("%s\n", MissesRate(summary, row) ? "  misses the rate" : "");
   }
@@ -146,6 +148,7 @@ void PrintTable(const Json& summary) {
     for (const Json& ratio : row["ratios"]) {
       std::printf("    %-40s", NameOfRatio(row, ratio).c_str());
       for (const Compared& figure : kCompared) {
+        if (!ratio.contains(figure.name)) continue;
         const Json& spread = ratio[figure.name];
         std::printf("   %s %5.2f (%.2f to %.2f)", figure.label, spread["median"].get<double>(),
                     spread["min"].get<double>(), spread["max"].get<double>());

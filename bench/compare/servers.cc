@@ -25,6 +25,11 @@ CommandLine InGroup(bool own, CommandLine command) {
 
 }  // namespace
 
+std::string RedisProgram() {
+  constexpr char kNewest[] = "build/tools/redis/bin/redis-server";
+  return std::filesystem::exists(kNewest) ? kNewest : "/usr/bin/redis-server";
+}
+
 std::string Servers::AwaitAnswer(const std::vector<std::string>& addresses,
                                  const std::string& request, const std::string& sign) {
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::minutes(2);
@@ -49,7 +54,7 @@ TenureServers::TenureServers(const Options& options) {
     command.insert(command.end(), {options.bin + "/tenure", "serve", StrCat("--id=", name),
                                    "--cluster=" + cluster});
     command.insert(command.end(), options.flags.begin(), options.flags.end());
-    command.emplace_back(options.http2 ? "--transport=http2" : "--transport=grpc");
+    if (!options.transport.empty()) command.push_back("--transport=" + options.transport);
     if (options.disk) command.push_back(StrCat("--data=", directory(), "/", name));
     if (!options.certificates.empty()) {
       command.insert(command.end(), {StrCat("--tls-cert=", tls, name, ".pem"),
@@ -60,10 +65,14 @@ TenureServers::TenureServers(const Options& options) {
     command.emplace_back("--new");
     Start(command);
   }
-  address_ = "tenure://" + absl::StrJoin(addresses, ",");
-  if (options.certificates.empty()) return;
-  absl::StrAppend(&address_, "?tls_cert=", tls, "client.pem&tls_key=", tls,
-                  "client.key&tls_ca=", tls, "ca.pem");
+  std::vector<std::string> query;
+  if (!options.transport.empty()) query.push_back("transport=" + options.transport);
+  if (!options.certificates.empty()) {
+    query.push_back(
+        StrCat("tls_cert=", tls, "client.pem&tls_key=", tls, "client.key&tls_ca=", tls, "ca.pem"));
+  }
+  address_ = StrCat("tenure://", absl::StrJoin(addresses, ","), query.empty() ? "" : "?",
+                    absl::StrJoin(query, "&"));
 }
 
 RedisServers::RedisServers(Layout layout, bool disk, bool own_groups)
@@ -87,7 +96,7 @@ std::string RedisServers::StartOne(const CommandLine& flags, std::string address
   const std::string port = StrCat(PortOf(address));
   const std::string data = StrCat(directory(), "/", port);
   std::filesystem::create_directory(data);
-  CommandLine command = {kRedisProgram, "--bind", "127.0.0.1", "--port", port, "--dir", data};
+  CommandLine command = {RedisProgram(), "--bind", "127.0.0.1", "--port", port, "--dir", data};
   // No snapshot and no rewrite of the file disturbs the measurement.
   command.insert(command.end(), {"--save", "", "--auto-aof-rewrite-percentage", "0"});
   // A diskless transfer to a new replica would begin only after 5 s.

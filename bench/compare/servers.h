@@ -17,7 +17,8 @@ namespace tenure::bench {
 
 using Processes = std::vector<std::unique_ptr<Process>>;
 
-inline constexpr char kRedisProgram[] = "/usr/bin/redis-server";
+// conda-forge's newest Redis if `tests/setup.sh bench` has installed it, and otherwise Debian's.
+std::string RedisProgram();
 inline constexpr char kEtcdProgram[] = "/usr/bin/etcd";
 inline constexpr char kNewEtcdProgram[] = "build/tools/etcd/usr/bin/etcd";  // tests/setup.sh tools
 inline constexpr char kZooKeeperJar[] = "/usr/share/java/zookeeper.jar";
@@ -52,8 +53,8 @@ class Servers {
 class TenureServers final : public Servers {
  public:
   struct Options {
-    std::string bin = {};  // the directory of the programs
-    bool http2 = false;
+    std::string bin = {};        // the directory of the programs
+    std::string transport = {};  // of members and clients; empty: the defaults
     bool disk = false;
     std::string certificates = {};  // the directory of the TLS files; empty: plain text
     CommandLine prefix = {};        // a program that runs each process, such as env

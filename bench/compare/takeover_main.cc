@@ -221,17 +221,17 @@ int Main(int argc, char** argv) {
   grpc::SilenceGrpc();
   if (with_etcd && !std::filesystem::exists(kNewEtcdProgram))
     Abort("--etcd needs `tests/setup.sh tools`");
-  const bool http2 = transport == "http2";
+  const std::string of_all = transport == "http2" ? transport : "";  // gRPC is only for the members
   struct Row {
     std::string title;
     std::function<double()> measure;
     std::vector<double> waits_ms = {};
   };
   std::vector<Row> rows = {
-      {"the leader is killed", [&] { return WaitForKilledLeaderMs({bin, http2}); }}};
+      {"the leader is killed", [&] { return WaitForKilledLeaderMs({bin, of_all}); }}};
   if (!against.empty())
     rows.push_back(
-        {"killed: " + against_name, [&] { return WaitForKilledLeaderMs({against, http2}); }});
+        {"killed: " + against_name, [&] { return WaitForKilledLeaderMs({against, of_all}); }});
   if (with_etcd) {
     rows.push_back({"killed: etcd", [] { return WaitForKilledEtcdMs({}); }});
     rows.push_back({"killed: etcd, timeout of 300 ms", [] {
@@ -243,7 +243,7 @@ int Main(int argc, char** argv) {
   std::printf("Three members in memory, on %s\n", transport.c_str());
   PrintHeading("longest wait of a client, in ms");
   Json results = Json::array();
-  results.push_back(Report("the leader hands over", WaitsForHandOversMs({bin, http2}, times)));
+  results.push_back(Report("the leader hands over", WaitsForHandOversMs({bin, of_all}, times)));
   for (int i = 0; i < times; ++i) {
     for (Row& row : rows) row.waits_ms.push_back(row.measure());
   }

@@ -1,6 +1,7 @@
 #include "bench/compare/trial.h"
 
 #include <sched.h>
+#include <signal.h>
 
 #include <algorithm>
 #include <chrono>
@@ -17,9 +18,13 @@ namespace tenure::bench {
 namespace {
 
 using absl::StrCat;
-using Clock = std::chrono::steady_clock;
+using Clock = Trial::Clock;
 
 constexpr std::chrono::minutes kAnswerLimit(2);
+// A turn is short against the changes in a host's speed. All turns together stay below a third of
+// Tenure's election timeout.
+constexpr std::chrono::milliseconds kTurnMax(20);
+constexpr std::chrono::microseconds kAllTurnsMax(100'000);
 constexpr char kSecretFile[] = "/secret";
 
 void WriteSecret(const std::string& path) {
@@ -75,29 +80,15 @@ Processes SpinOnEachCore() {
   return spinners;
 }
 
-// A counter's value at one moment.
-struct Reading {
-  // Divides by the time between the readings, because this process may have woken late for either.
-  double RateSince(const Reading& earlier) const {
-    return (value - earlier.value) / std::chrono::duration<double>(at - earlier.at).count();
-  }
-
-  double value = 0;
-  Clock::time_point at = Clock::now();
-};
-
-Reading ReadCpuSeconds(const std::vector<const Process*>& processes) {
-  Reading reading;
-  for (const Process* process : processes) reading.value += process->CpuSeconds();
-  return reading;
+double CpuSeconds(const std::vector<const Process*>& processes) {
+  double seconds = 0;
+  for (const Process* process : processes) seconds += process->CpuSeconds();
+  return seconds;
 }
-
-Reading ReadMessages() { return {.value = static_cast<double>(TcpMessagesSent())}; }
 
 }  // namespace
 
 Trial::Trial(const Shape& shape, const System& system) : shape_(shape), working_(shape.processes) {
-  ForgetChildErrors();
   if (shape.round_trip_us > 0)
     zones_ = std::make_unique<Zones>(std::chrono::microseconds(shape.round_trip_us));
   servers_ = StartServers(shape, system, zones_.get());
@@ -145,7 +136,7 @@ CommandLine Trial::MemberFlags(const TenureServers::Options& options, const std:
   if (shape_.members == Shape::Members::kReplicas) flags.emplace_back("--replica");
   if (shape_.members == Shape::Members::kEmbedded && i == 0) flags.emplace_back("--leads");
   if (zones_ != nullptr) flags.push_back("--listen=" + zones_->inner(i));
-  if (options.http2) flags.emplace_back("--http2");
+  flags.push_back("--transport=" + options.transport);
   if (options.disk) flags.push_back(StrCat("--data=", servers_->directory(), "/n", i + 1));
   if (options.secret) flags.push_back("--secret_file=" + servers_->directory() + kSecretFile);
   return flags;
@@ -161,33 +152,88 @@ void Trial::WarmUpServers(double seconds) {
   load.ReadLine(end + kAnswerLimit);
 }
 
+void Trial::Begin(Clock::time_point begin, Clock::time_point end) {
+  begin_ = begin;
+  end_ = end;
+  for (const auto& load : loads_) SendWindow(*load, begin, end);
+}
+
+void Trial::Signal(int signal) {
+  for (const Process* process : servers()) kill(process->pid(), signal);
+  for (const Process* process : clients()) kill(process->pid(), signal);
+}
+
+Trial::Usage Trial::ReadUsage() const {
+  return {.seconds = std::chrono::duration<double>(Clock::now().time_since_epoch()).count(),
+          .client_cpu_seconds = CpuSeconds(clients()),
+          .server_cpu_seconds = CpuSeconds(servers()),
+          .relay_cpu_seconds = zones_ == nullptr ? 0 : zones_->CpuSeconds(),
+          .messages = static_cast<double>(TcpMessagesSent())};
+}
+
+void Trial::CountUsageSince(const Usage& before) {
+  const Usage now = ReadUsage();
+  for (const auto field : {&Usage::seconds, &Usage::client_cpu_seconds, &Usage::server_cpu_seconds,
+                           &Usage::relay_cpu_seconds, &Usage::messages}) {
+    used_.*field += now.*field - before.*field;
+  }
+}
+
 Figures Trial::Measure(double warmup_seconds, double seconds) {
   const Processes spinners = shape_.busy_cores ? SpinOnEachCore() : Processes();
   const Clock::time_point begin = Clock::now() + Seconds(warmup_seconds);
-  const Clock::time_point end = begin + Seconds(seconds);
-  for (const auto& load : loads_) SendWindow(*load, begin, end);
-  std::this_thread::sleep_until(begin);
-  const Reading clients_before = ReadCpuSeconds(clients());
-  const Reading servers_before = ReadCpuSeconds(servers());
-  const Reading messages_before = ReadMessages();
-  const auto read_relay = [this] { return Reading{zones_ == nullptr ? 0 : zones_->CpuSeconds()}; };
-  const Reading relay_before = read_relay();
-  std::this_thread::sleep_until(end);
-  const double client_cores = ReadCpuSeconds(clients()).RateSince(clients_before);
-  const double server_cores = ReadCpuSeconds(servers()).RateSince(servers_before);
-  const double messages_per_second = ReadMessages().RateSince(messages_before);
-  if (read_relay().RateSince(relay_before) > 1.0 / 3)
-    Abort("the relay between the zones took over a third of a core; raise --round-trip-ms");
+  Begin(begin, begin + Seconds(seconds));
+  std::this_thread::sleep_until(begin_);
+  const Usage before = ReadUsage();
+  std::this_thread::sleep_until(end_);
+  CountUsageSince(before);
+  return Finish(seconds);
+}
 
-  Figures figures;
+std::vector<Figures> Trial::MeasureInTurns(std::deque<Trial>& trials, double warmup_seconds,
+                                           double seconds) {
+  const Processes spinners = trials.front().shape_.busy_cores ? SpinOnEachCore() : Processes();
+  const auto count = std::ssize(trials);
+  const Clock::duration turn = std::min<Clock::duration>(kTurnMax, kAllTurnsMax / count);
+  const Clock::time_point begin = Clock::now() + count * Seconds(warmup_seconds);
+  const Clock::time_point end = begin + count * Seconds(seconds);
+  for (Trial& trial : trials) {
+    trial.Signal(SIGSTOP);
+    trial.Begin(begin, end);
+  }
+  const auto take_turns_until = [&](Clock::time_point last) {
+    for (std::size_t i = 0; Clock::now() < last; ++i) {
+      Trial& trial = trials[i % trials.size()];
+      const Usage before = trial.ReadUsage();
+      trial.Signal(SIGCONT);
+      std::this_thread::sleep_until(std::min(last, Clock::now() + turn));
+      trial.Signal(SIGSTOP);
+      if (last == end) trial.CountUsageSince(before);
+    }
+  };
+  take_turns_until(begin);
+  take_turns_until(end);
+  for (Trial& trial : trials) trial.Signal(SIGCONT);
+  std::vector<Figures> all;
+  for (Trial& trial : trials) {
+    Figures& figures = all.emplace_back(trial.Finish(trial.used_.seconds));
+    figures.p50_us = figures.p99_us = figures.p999_us = 0;
+  }
+  return all;
+}
+
+Figures Trial::Finish(double seconds) {
+  if (used_.relay_cpu_seconds > used_.seconds / 3)
+    Abort("the relay between the zones took over a third of a core; raise --round-trip-ms");
+  Figures figures{.workers = shape_.workers};
   Histogram latencies;
   for (const auto& load : loads_) {
     const std::uint64_t before = latencies.total();
-    latencies.AddEncoded(load->ReadLine(end + kAnswerLimit));
+    latencies.AddEncoded(load->ReadLine(end_ + kAnswerLimit));
     figures.cycles_of_processes.push_back(latencies.total() - before);
   }
   // A system that cannot keep a fixed rate works off its backlog after the end.
-  if (shape_.per_second > 0) seconds = std::chrono::duration<double>(Clock::now() - begin).count();
+  if (shape_.per_second > 0) seconds = std::chrono::duration<double>(Clock::now() - begin_).count();
   figures.cycles_of_processes.resize(working_);
   // A cluster goes on without one member, but its figures would then be those of two.
   for (const Process* server : servers()) server->RequireRunning();
@@ -200,9 +246,11 @@ Figures Trial::Measure(double warmup_seconds, double seconds) {
   figures.p50_us = latencies.Quantile(0.5);
   figures.p99_us = latencies.Quantile(0.99);
   figures.p999_us = latencies.Quantile(0.999);
-  figures.client_cpu_us = client_cores * 1e6 / figures.cycles_per_second;
-  figures.server_cpu_us = server_cores * 1e6 / figures.cycles_per_second;
-  figures.messages = messages_per_second / figures.cycles_per_second;
+  // This process may have woken late, so its readings can span more than the clients' window.
+  const double cycles = figures.cycles_per_second * used_.seconds;
+  figures.client_cpu_us = used_.client_cpu_seconds * 1e6 / cycles;
+  figures.server_cpu_us = used_.server_cpu_seconds * 1e6 / cycles;
+  figures.messages = used_.messages / cycles;
   return figures;
 }
 

@@ -2,7 +2,9 @@
 #ifndef TENURE_BENCH_COMPARE_TRIAL_H_
 #define TENURE_BENCH_COMPARE_TRIAL_H_
 
+#include <chrono>
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <string>
 #include <vector>
@@ -14,8 +16,9 @@ namespace tenure::bench {
 
 // A cycle is an acquire and a release, or one idempotent operation.
 struct Figures {
+  int workers = 0;  // of each process
   double cycles_per_second = 0;
-  // Latencies of a cycle, over the cycles of all processes.
+  // Latencies of a cycle, over the cycles of all processes. Zero if the systems took turns.
   double p50_us = 0;
   double p99_us = 0;
   double p999_us = 0;
@@ -30,6 +33,8 @@ struct Figures {
 // All methods call Abort if a process or an operation fails.
 class Trial {
  public:
+  using Clock = std::chrono::steady_clock;
+
   // Starts all processes, and waits until each worker has completed a cycle.
   Trial(const Shape& shape, const System& system);
 
@@ -39,12 +44,32 @@ class Trial {
 
   // Lets all clients work for the warm-up and then for `seconds`. Call it once.
   Figures Measure(double warmup_seconds, double seconds);
+  // The same for all `trials`, which take short turns while the others are stopped. So a change in
+  // the host's speed affects them alike. Each runs for about the given times.
+  static std::vector<Figures> MeasureInTurns(std::deque<Trial>& trials, double warmup_seconds,
+                                             double seconds);
 
   // The processes with working threads, and all others.
   std::vector<const Process*> clients() const;
   std::vector<const Process*> servers() const;
 
  private:
+  struct Usage {
+    double seconds = 0;
+    double client_cpu_seconds = 0;
+    double server_cpu_seconds = 0;
+    double relay_cpu_seconds = 0;
+    double messages = 0;
+  };
+
+  // Lets the clients work. They count the cycles that end between the two times.
+  void Begin(Clock::time_point begin, Clock::time_point end);
+  void Signal(int signal);
+  Usage ReadUsage() const;
+  void CountUsageSince(const Usage& before);
+  // Collects the clients' results. They have worked for `seconds` between the two times.
+  Figures Finish(double seconds);
+
   // The flags of tenure_load for the member that its process `i` embeds.
   CommandLine MemberFlags(const TenureServers::Options& options, const std::string& cluster,
                           int i) const;
@@ -55,6 +80,9 @@ class Trial {
   std::unique_ptr<Servers> servers_;
   Processes loads_;
   CommandLine last_load_;
+  Clock::time_point begin_;
+  Clock::time_point end_;
+  Usage used_;
 };
 
 }  // namespace tenure::bench

@@ -3,11 +3,13 @@
 #define TENURE_BENCH_LOAD_CLIENT_H_
 
 #include <chrono>
+#include <cstddef>
 #include <cstdio>
 #include <cstdlib>
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 namespace tenure::bench {
 
@@ -27,6 +29,7 @@ class Client {
  public:
   using Cycle = std::function<void()>;
   using NamedCycle = std::function<void(const std::string& name)>;
+  using Again = std::function<bool(std::size_t chain)>;
 
   virtual ~Client() = default;
 
@@ -45,10 +48,11 @@ class Client {
   }
   // Claims the new key, and then stores kOutcome if the claim still holds.
   virtual void Execute(const std::string& key) = 0;
-  // Cycles the lock `name` with callbacks, and returns at once. Calls `again` after each cycle,
-  // until it returns false.
-  virtual void StartChain(const std::string& /*name*/, const std::function<bool()>& /*again*/) {
-    Fail("only Tenure's client has callbacks");
+  // Keeps a chain of cycles in flight for each of the locks `names`, which nobody else wants. After
+  // each cycle it calls `again` with the name's index, one call at a time. Returns when `again` has
+  // returned false for each chain. Once it has done so for one chain, it must do so for all.
+  virtual void RunChains(const std::vector<std::string>& /*names*/, const Again& /*again*/) {
+    Fail("this client has one cycle in flight for each thread");
   }
   // Fails if the conditions of the measurement have changed since the client was created.
   virtual void CheckUnchanged() {}
@@ -61,9 +65,9 @@ struct EmbeddedMember {
   std::string secret_file;   // empty: none
   std::string data;          // empty: in memory
   std::string certificates;  // the directory of the TLS files; empty: plain text
-  bool http2 = false;
-  bool leads = false;    // waits until this member leads, and fails if it stops leading
-  bool replica = false;  // by StartReplica, and not by StartMember
+  std::string transport;     // of the member and its client; empty: the defaults
+  bool leads = false;        // waits until this member leads, and fails if it stops leading
+  bool replica = false;      // by StartReplica, and not by StartMember
 };
 
 std::unique_ptr<Client> NewTenureClient(const std::string& uri);

@@ -9,9 +9,9 @@
 #include <unistd.h>
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <cstdlib>
-#include <future>
 #include <iostream>
 #include <limits>
 #include <memory>
@@ -51,7 +51,7 @@ ABSL_FLAG(std::string, listen, "", "Where the member listens, if not at its addr
 ABSL_FLAG(std::string, secret_file, "", "The file with the cluster's secret");
 ABSL_FLAG(std::string, data, "", "The member's directory");
 ABSL_FLAG(std::string, certificates, "", "The directory of the member's TLS files");
-ABSL_FLAG(bool, http2, false, "The member uses the transport http2");
+ABSL_FLAG(std::string, transport, "", "grpc or http2, for the member and its client");
 ABSL_FLAG(bool, leads, false, "The member must be the leader");
 ABSL_FLAG(bool, replica, false,
           "Start the member as a replica, and leave Abseil as a user's program has it");
@@ -88,7 +88,7 @@ std::unique_ptr<Client> Connect() {
                           .secret_file = absl::GetFlag(FLAGS_secret_file),
                           .data = absl::GetFlag(FLAGS_data),
                           .certificates = absl::GetFlag(FLAGS_certificates),
-                          .http2 = absl::GetFlag(FLAGS_http2),
+                          .transport = absl::GetFlag(FLAGS_transport),
                           .leads = absl::GetFlag(FLAGS_leads),
                           .replica = absl::GetFlag(FLAGS_replica)});
 }
@@ -177,18 +177,12 @@ Histogram RunThreads(Client& client, const std::string& work, int count) {
 Histogram RunChains(Client& client, int count) {
   client.OwnLock(OwnName(0))();
   const Window window = AwaitWindow();
-  Histogram latencies;  // needs no mutex, because a coordinator runs one callback at a time
-  std::vector<std::future<void>> ends;
-  for (int i = 0; i < count; ++i) {
-    const auto ended = std::make_shared<std::promise<void>>();
-    ends.push_back(ended->get_future());
-    client.StartChain(OwnName(i), [&, ended, start = Clock::now()]() mutable {
-      if (EndCycle(window, start, latencies)) return true;
-      ended->set_value();
-      return false;
-    });
-  }
-  for (const std::future<void>& end : ends) end.wait();
+  std::vector<std::string> names;
+  for (int i = 0; i < count; ++i) names.push_back(OwnName(i));
+  std::vector<Clock::time_point> starts(names.size(), Clock::now());
+  Histogram latencies;
+  client.RunChains(names,
+                   [&](std::size_t chain) { return EndCycle(window, starts[chain], latencies); });
   return latencies;
 }
 

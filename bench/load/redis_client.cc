@@ -7,11 +7,13 @@
 
 #include <atomic>
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <random>
 #include <string>
 #include <thread>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "bench/load/client.h"
@@ -36,7 +38,7 @@ class RedisClient final : public Client {
   Cycle DroppedLock(const std::string& name) override {
     return [this, name] {
       const std::string owner = Claim(name);
-      redis_.CallLater({"EVALSHA", delete_, "1", name, owner});
+      redis_.CallLater(Deletion(name, owner));
     };
   }
 
@@ -65,8 +67,29 @@ class RedisClient final : public Client {
   void Execute(const std::string& key) override {
     const std::string owner = Claim(key);
     const std::string retention_ms = std::to_string(kRetentionMs);
-    if (redis_.Call({"EVALSHA", store_, "1", key, owner, kOutcome, retention_ms}) != "1")
-      Fail("Redis no longer had " + key);
+    const std::string store =
+        has_ifeq_
+            ? EncodeRedisCommand({"SET", key, kOutcome, "IFEQ", owner, "PX", retention_ms})
+            : EncodeRedisCommand({"EVALSHA", store_, "1", key, owner, kOutcome, retention_ms});
+    if (redis_.Call(store) != "OK") Fail("Redis no longer had " + key);
+  }
+
+  // One message takes all locks, and the next releases them. Each chain keeps its owner's value, so
+  // the commands are encoded once. That favours Redis.
+  void RunChains(const std::vector<std::string>& names, const Again& again) override {
+    std::string claims, deletions, claimed, deleted;
+    for (const std::string& name : names) {
+      const std::string owner = NewOwner();
+      claims += Claiming(name, owner);
+      deletions += Deletion(name, owner);
+      claimed += "+OK\r\n";
+      deleted += ":1\r\n";
+    }
+    for (bool goes_on = true; goes_on;) {
+      redis_.Expect(claimed, claims);
+      redis_.Expect(deleted, deletions);
+      for (std::size_t chain = 0; chain < names.size(); ++chain) goes_on = again(chain);
+    }
   }
 
  private:
@@ -76,9 +99,9 @@ class RedisClient final : public Client {
     return [this, name, random = std::mt19937(std::random_device()())]() mutable {
       for (const std::string owner = NewOwner();;) {
         const auto start = std::chrono::steady_clock::now();
-        const bool is_granted = redis_.MostReply("OK", {"SET", name, owner, "NX", "PX", "10000"});
+        const bool is_granted = redis_.MostReply("OK", Claiming(name, owner));
         const auto took = std::chrono::steady_clock::now() - start;
-        const bool was_held = redis_.MostReply("1", {"EVALSHA", delete_, "1", name, owner});
+        const bool was_held = redis_.MostReply("1", Deletion(name, owner));
         if (is_granted != was_held) Fail("Redlock's servers changed the owner of " + name);
         if (is_granted) return;
         std::this_thread::sleep_for(took * std::uniform_real_distribution(0.0, 2.0)(random));
@@ -89,10 +112,18 @@ class RedisClient final : public Client {
   // A lock's value must be unique among all clients and all their requests.
   std::string NewOwner() { return absl::StrCat(process_, "-", ++claims_); }
 
+  static std::string Claiming(const std::string& key, const std::string& owner) {
+    return EncodeRedisCommand({"SET", key, owner, "NX", "PX", "10000"});
+  }
+  std::string Deletion(const std::string& key, const std::string& owner) const {
+    return has_ifeq_ ? EncodeRedisCommand({"DELEX", key, "IFEQ", owner})
+                     : EncodeRedisCommand({"EVALSHA", delete_, "1", key, owner});
+  }
+
   bool TryClaim(const std::string& key, const std::string& owner) {
     constexpr std::chrono::milliseconds kValidity(9'900);  // the TTL, less 1 % for drift
     const auto start = std::chrono::steady_clock::now();
-    const std::string reply = redis_.Call({"SET", key, owner, "NX", "PX", "10000"});
+    const std::string reply = redis_.Call(Claiming(key, owner));
     if (std::chrono::steady_clock::now() - start >= kValidity)
       Fail("Redis answered after the lease of " + key + " had ended");
     return reply == "OK";
@@ -104,14 +135,13 @@ class RedisClient final : public Client {
     return owner;
   }
   void Release(const std::string& key, const std::string& owner) {
-    if (redis_.Call({"EVALSHA", delete_, "1", key, owner}) != "1")
-      Fail("Redis no longer had " + key);
+    if (redis_.Call(Deletion(key, owner)) != "1") Fail("Redis no longer had " + key);
   }
 
-  // Loads a script that runs `action` if the key still has the owner's value. Returns its hash.
+  // Loads a script that returns `action` if the key still has the owner's value. Returns its hash.
   std::string LoadIfOwner(const std::string& action) {
     const std::string script =
-        "if redis.call('get', KEYS[1]) ~= ARGV[1] then return 0 end " + action + " return 1";
+        "if redis.call('get', KEYS[1]) ~= ARGV[1] then return 0 end return " + action;
     return redis_.Call({"SCRIPT", "LOAD", script});
   }
 
@@ -119,6 +149,9 @@ class RedisClient final : public Client {
   RedisPipeline redis_;
   const pid_t process_ = getpid();
   std::atomic<std::uint64_t> claims_ = 0;
+  // Redis 8.4 added DELEX, and IFEQ for SET. They are quicker than the scripts.
+  const bool has_ifeq_ =
+      redis_.Call({"COMMAND", "LIST", "FILTERBY", "PATTERN", "delex"}) == "delex";
   const std::string delete_ = LoadIfOwner("redis.call('del', KEYS[1])");
   const std::string store_ = LoadIfOwner("redis.call('set', KEYS[1], ARGV[2], 'PX', ARGV[3])");
 };

@@ -15,12 +15,15 @@
 
 namespace tenure::bench {
 
-void AppendRedisCommand(RedisCommand command, std::string& bytes) {
+std::string EncodeRedisCommand(RedisCommand command) {
+  std::string bytes;
+  bytes.reserve(256);
   bytes.append("*").append(std::to_string(command.size())).append("\r\n");
   for (const std::string_view word : command) {
     bytes.append("$").append(std::to_string(word.size())).append("\r\n");
     bytes.append(word).append("\r\n");
   }
+  return bytes;
 }
 
 RedisConnection::RedisConnection(const std::string& address)
@@ -53,16 +56,31 @@ std::string_view RedisConnection::ReadReply() {
   std::optional<RedisReply> reply =
       ParseRedisReply(std::string_view(received_).substr(parsed_bytes_));
   while (!reply.has_value()) {
-    received_.erase(0, std::exchange(parsed_bytes_, 0));
-    char buffer[4096];
-    const ssize_t count = recv(socket_, buffer, sizeof buffer, 0);
-    if (count <= 0) Fail("the connection to Redis has ended");
-    received_.append(buffer, static_cast<std::size_t>(count));
+    Receive();
     reply = ParseRedisReply(received_);
   }
   if (reply->failed) Fail("Redis: " + std::string(reply->text));
   parsed_bytes_ += reply->size_bytes;
   return reply->text;
+}
+
+void RedisConnection::Expect(std::string_view replies) {
+  while (!replies.empty()) {
+    if (parsed_bytes_ == received_.size()) Receive();
+    const std::string_view next = std::string_view(received_).substr(parsed_bytes_, replies.size());
+    if (!replies.starts_with(next))
+      Fail("Redis refused one of many commands: " + std::string(next));
+    replies.remove_prefix(next.size());
+    parsed_bytes_ += next.size();
+  }
+}
+
+void RedisConnection::Receive() {
+  received_.erase(0, std::exchange(parsed_bytes_, 0));
+  char buffer[32 << 10];
+  const ssize_t count = recv(socket_, buffer, sizeof buffer, 0);
+  if (count <= 0) Fail("the connection to Redis has ended");
+  received_.append(buffer, static_cast<std::size_t>(count));
 }
 
 }  // namespace tenure::bench

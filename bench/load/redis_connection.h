@@ -12,7 +12,7 @@ namespace tenure::bench {
 
 using RedisCommand = std::initializer_list<std::string_view>;
 
-void AppendRedisCommand(RedisCommand command, std::string& bytes);
+std::string EncodeRedisCommand(RedisCommand command);
 
 // Not thread-safe. Any error calls Fail.
 class RedisConnection {
@@ -26,8 +26,13 @@ class RedisConnection {
   void Write(std::string_view bytes) const;
   // Returns the text of the next RedisReply. It is valid until the next call.
   std::string_view ReadReply();
+  // Reads the encoded `replies`, and fails at the first byte that differs.
+  void Expect(std::string_view replies);
 
  private:
+  // Replaces the parsed bytes of `received_` by new ones.
+  void Receive();
+
   const int socket_;
   std::string received_;
   std::size_t parsed_bytes_ = 0;  // of `received_`

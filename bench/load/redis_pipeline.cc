@@ -15,21 +15,25 @@ RedisPipeline::RedisPipeline(const std::string& addresses, bool awaits_replica)
   for (const std::string& address : all) servers_.emplace_back(address);
 }
 
-void RedisPipeline::CallLater(RedisCommand command) {
-  AppendRedisCommand(command, unsent_);
+void RedisPipeline::CallLater(std::string_view command) {
+  unsent_ += command;
   ++unread_;
 }
 
-bool RedisPipeline::MostReply(std::string_view reply, RedisCommand command) {
-  std::string bytes;
-  AppendRedisCommand(command, bytes);
-  for (const RedisConnection& server : servers_) server.Write(bytes);
+bool RedisPipeline::MostReply(std::string_view reply, std::string_view command) {
+  for (const RedisConnection& server : servers_) server.Write(command);
   std::size_t count = 0;
   for (RedisConnection& server : servers_) count += server.ReadReply() == reply ? 1 : 0;
   return 2 * count > servers_.size();
 }
 
-std::string RedisPipeline::Call(RedisCommand command) {
+void RedisPipeline::Expect(std::string_view replies, std::string_view commands) {
+  if (awaits_replica_) Fail("the client for WAIT has one cycle in flight for each thread");
+  for (const RedisConnection& server : servers_) server.Write(commands);
+  for (RedisConnection& server : servers_) server.Expect(replies);
+}
+
+std::string RedisPipeline::Call(std::string_view command) {
   Request request(command);
   std::unique_lock lock(mutex_);
   waiting_.push_back(&request);
@@ -57,10 +61,10 @@ void RedisPipeline::SendWaiting() {
 }
 
 void RedisPipeline::Exchange(const Batch& batch) {
-  for (const Request* request : batch) AppendRedisCommand(request->command, unsent_);
+  for (const Request* request : batch) unsent_ += request->command;
   // WAIT covers all earlier writes of its connection, so one is enough for a batch. It returns the
   // number of replicas that have them, also after its timeout (https://redis.io/commands/wait/).
-  if (awaits_replica_) AppendRedisCommand({"WAIT", "1", "5000"}, unsent_);
+  if (awaits_replica_) unsent_ += EncodeRedisCommand({"WAIT", "1", "5000"});
   // Writes to all servers before it reads, so that they work at the same time.
   for (const RedisConnection& server : servers_) server.Write(unsent_);
   for (RedisConnection& server : servers_) ReadReplies(server, batch);

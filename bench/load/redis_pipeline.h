@@ -25,22 +25,28 @@ class RedisPipeline {
   // returns only after a replica has acknowledged the command.
   RedisPipeline(const std::string& addresses, bool awaits_replica);
 
-  // Returns the reply in the form of RedisConnection::ReadReply.
-  std::string Call(RedisCommand command);
+  // Returns the reply in the form of RedisConnection::ReadReply. Here and below, a command in a
+  // string is from EncodeRedisCommand.
+  std::string Call(std::string_view command);
+  std::string Call(RedisCommand command) { return Call(EncodeRedisCommand(command)); }
 
   // Queues a command. The next Call sends it, and expects the reply 1. For a process with one
   // thread.
-  void CallLater(RedisCommand command);
+  void CallLater(std::string_view command);
 
   // Whether a majority of the servers gives `reply`. They may differ here. For a process with one
   // thread.
-  bool MostReply(std::string_view reply, RedisCommand command);
+  bool MostReply(std::string_view reply, std::string_view command);
+
+  // Sends many commands in one message. Each server must give the encoded `replies`. For a process
+  // with one thread, and without `awaits_replica`.
+  void Expect(std::string_view replies, std::string_view commands);
 
  private:
   struct Request {
-    explicit Request(const RedisCommand& words) : command(words) { sem_init(&woken, 0, 0); }
+    explicit Request(std::string_view bytes) : command(bytes) { sem_init(&woken, 0, 0); }
     ~Request() { sem_destroy(&woken); }
-    const RedisCommand& command;
+    std::string_view command;
     std::optional<std::string> reply;
     sem_t woken;  // posted when the reply is there, or when this request's thread has to send
   };

@@ -1,11 +1,13 @@
 // The Client for Tenure. bench/against.sh also compiles this file with the headers of an earlier
 // commit.
 #include <chrono>
-#include <functional>
+#include <cstddef>
+#include <latch>
 #include <memory>
 #include <string>
 #include <thread>
 #include <utility>
+#include <vector>
 
 #include "bench/load/client.h"
 #include "tenure/grpc/process.h"
@@ -20,22 +22,23 @@ void RequireOk(const absl::Status& status) {
   if (!status.ok()) Fail(status.ToString());
 }
 
-// Keeps one lock cycle in flight.
+// Keeps one lock cycle in flight. A coordinator runs one callback at a time.
 struct Chain {
-  static void Lock(std::unique_ptr<Chain> chain) {
-    Mutex& own = chain->mutex;
-    own.Lock({}, [chain = std::move(chain)](absl::StatusOr<LockGuard> granted) mutable {
+  void Lock() {
+    mutex.Lock({}, [this](absl::StatusOr<LockGuard> granted) {
       RequireOk(granted.status());
-      LockGuard& held = chain->guard = *std::move(granted);
-      held.Unlock(absl::Seconds(5), [chain = std::move(chain)](const absl::Status& status) mutable {
+      guard = *std::move(granted);
+      guard.Unlock(absl::Seconds(5), [this](const absl::Status& status) {
         RequireOk(status);
-        if (chain->again()) Lock(std::move(chain));
+        again(index) ? Lock() : running.count_down();
       });
     });
   }
 
   Mutex mutex;
-  std::function<bool()> again;
+  std::size_t index;
+  const Client::Again& again;
+  std::latch& running;
   LockGuard guard = {};
 };
 
@@ -90,8 +93,13 @@ class TenureClient final : public Client {
     if (!ran) Fail("Tenure already had " + key);
   }
 
-  void StartChain(const std::string& name, const std::function<bool()>& again) override {
-    Chain::Lock(std::make_unique<Chain>(Chain{coordinator_.mutex(name), again}));
+  void RunChains(const std::vector<std::string>& names, const Again& again) override {
+    std::latch running(std::ssize(names));
+    std::vector<Chain> chains;
+    for (const std::string& name : names)
+      chains.push_back({coordinator_.mutex(name), chains.size(), again, running});
+    for (Chain& chain : chains) chain.Lock();
+    running.wait();
   }
 
   void CheckUnchanged() override {
@@ -130,7 +138,8 @@ std::unique_ptr<Client> NewTenureClient(const EmbeddedMember& member) {
     options.tls_ca = member.certificates + "/ca.pem";
     options.require_tls = true;
   }
-  if (member.http2) options.transport = TransportKind::kHttp2;
+  if (member.transport == "grpc") options.transport = TransportKind::kGrpc;
+  if (member.transport == "http2") options.transport = TransportKind::kHttp2;
   if (member.replica) {
     static const absl::StatusOr<Replica> replica =
         StartReplica({.member = std::move(options), .read_environment = false});

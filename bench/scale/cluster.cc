@@ -27,8 +27,8 @@ LimitUse LimitOf(const ClusterStatus& status, const std::string& name) {
 
 Cluster::Cluster(const std::string& bin, const std::string& transport)
     : program_(bin + "/tenure"),
-      servers_({.bin = bin, .http2 = transport == "http2", .disk = true}),
-      uri_(absl::StrCat(servers_.address(), "?transport=", transport)),
+      servers_({.bin = bin, .transport = transport, .disk = true}),
+      uri_(servers_.address()),
       coordinator_(Connect()) {
   AwaitHealthy();
 }

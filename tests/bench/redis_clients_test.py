@@ -14,6 +14,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
 from processes import PATIENCE  # noqa: E402
 
 SCRIPT_HASH = '$4\r\nhash'
+HAS_DELEX, LACKS_DELEX = '*1\r\n$5\r\ndelex', '*0'
 
 
 class Server:
@@ -36,11 +37,11 @@ class Server:
 
 
 class ClientTest(unittest.TestCase):
-    def start(self, system, count):
+    def start(self, system, count, *flags):
         listeners = [self.enterContext(socket.create_server(('127.0.0.1', 0))) for _ in range(count)]
         addresses = ','.join(f'127.0.0.1:{listener.getsockname()[1]}' for listener in listeners)
         self.load = self.enterContext(subprocess.Popen(
-            [PROGRAM, f'--system={system}', f'--address={addresses}'],
+            [PROGRAM, f'--system={system}', f'--address={addresses}', *flags],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True))
         self.addCleanup(self.load.kill)
         connections = [self.enterContext(listener.accept()[0]) for listener in listeners]
@@ -55,11 +56,11 @@ class ClientTest(unittest.TestCase):
         self.assertEqual(self.load.returncode, 1)
 
 
-class Redlock(ClientTest):
-    def setUp(self):
-        self.start('redlock', 3)
-        for _ in range(2):
-            self.serve([SCRIPT_HASH] * 3)
+class RedlockTest(ClientTest):
+    def connect(self, commands, *flags):
+        self.start('redlock', 3, *flags)
+        for reply in commands, SCRIPT_HASH, SCRIPT_HASH:
+            self.serve([reply] * 3)
 
     def serve(self, replies):
         """Answers only after all servers have the same command, and returns that command."""
@@ -68,6 +69,11 @@ class Redlock(ClientTest):
         for server, reply in zip(self.servers, replies):
             server.answer(reply)
         return commands[0]
+
+
+class Redlock(RedlockTest):
+    def setUp(self):
+        self.connect(LACKS_DELEX)
 
     def test_each_lock_has_a_new_value_on_all_servers(self):
         verb, key, value, *options = self.serve(['+OK'] * 3)
@@ -90,11 +96,30 @@ class Redlock(ClientTest):
         self.expect_failure('disagree')
 
 
+class RedlockWithManyInFlight(RedlockTest):
+    def setUp(self):
+        self.connect(HAS_DELEX, '--work=callbacks', '--workers=2')
+        self.serve(['+OK'] * 3)
+        self.serve([':1'] * 3)
+        self.begin_measurement()
+
+    def test_each_lock_is_released_by_delex_with_its_own_value(self):
+        claims = [self.serve(['+OK'] * 3) for _ in range(2)]
+        self.assertNotEqual(claims[0][1], claims[1][1])
+        for _, key, value, *_ in claims:
+            self.assertEqual(self.serve([':1'] * 3), ['DELEX', key, 'IFEQ', value])
+
+    def test_one_refused_lock_ends_the_run(self):
+        self.serve(['+OK'] * 3)
+        self.serve(['+OK', '+OK', '$-1'])
+        self.expect_failure('refused')
+
+
 class Wait(ClientTest):
     def setUp(self):
         self.start('wait', 1)
-        for _ in range(2):
-            self.serve(SCRIPT_HASH, replicas=2)
+        for reply in LACKS_DELEX, SCRIPT_HASH, SCRIPT_HASH:
+            self.serve(reply, replicas=2)
 
     def serve(self, reply, replicas):
         """Answers only after WAIT has arrived too. Returns the command before it."""
