@@ -127,6 +127,8 @@ class LockTable {
 
   // Moves all of `recent_` into `sorted_`.
   void Sort() const;
+  // Call it before adding a lock to `recent_`.
+  void MakeRoom();
   void Retire(Lock& lock);
   void AddToIdleList(Lock& lock);
   void Erase(Lock& lock);
