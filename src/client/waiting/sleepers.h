@@ -22,7 +22,9 @@
 namespace tenure::client_internal {
 
 // futex(2) lets many threads sleep on one word, and wakes a subset by bit mask. std::atomic::wait
-// has no such mask, and yields four times before it sleeps.
+// has no such mask, and yields four times before it sleeps. With it, 16 threads in each of three
+// replicas need 24 to 30 % more CPU time, and lose a tenth of their cycles (the benchmark's shape
+// `replica-threads`).
 static_assert(sizeof(std::atomic<std::uint32_t>) == sizeof(std::uint32_t));
 
 // Identifies a thread for futex wakeups: one bit in one of eight futex words. With more than 256
