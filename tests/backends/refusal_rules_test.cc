@@ -125,7 +125,7 @@ TEST(BusyOf, FieldDecidesAndTheSentencesOf070StandInForIt) {
 TEST(TimeoutStatus, SaysThatAChangeMayHaveHappenedOnlyIfASendIsUnanswered) {
   const std::string address = "a:1";
   for (int bits = 0; bits < 16; ++bits) {
-    RequestState request;
+    Request request;
     request.traits.changes = (bits & 1) != 0;
     request.may_have_run = (bits & 2) != 0;
     request.stage = (bits & 4) != 0 ? Stage::kInFlight : Stage::kQueued;

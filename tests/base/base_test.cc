@@ -1,18 +1,13 @@
-// Tests of NumberedTable, AdaptiveMutex, BufferPool and ReadFile.
+// Tests of AdaptiveMutex, BufferPool and ReadFile.
 #include <gtest/gtest.h>
 #include <sys/stat.h>
 
-#include <cstdint>
 #include <fstream>
-#include <map>
-#include <memory>
 #include <mutex>
-#include <random>
 #include <string>
 #include <thread>
 #include <vector>
 
-#include "base/numbered_table.h"
 #include "base/read_file.h"
 #include "base/threads/adaptive_mutex.h"
 #include "tenure/buffer_pool.h"
@@ -21,42 +16,6 @@
 
 namespace tenure {
 namespace {
-
-using Number = std::uint64_t;
-using Table = NumberedTable<std::shared_ptr<Number>>;
-
-TEST(NumberedTable, RandomAddsAndExtractsAgreeWithStdMap) {
-  std::mt19937_64 random(1);
-  Table table;
-  std::map<Number, std::shared_ptr<Number>> map;
-  Number last = 0;
-  for (int step = 0; step < 20'000; ++step) {
-    if (random() % 4 == 0) {
-      last += random() % 20 == 0 ? 3 : 1;
-      table.Add(last, map[last] = std::make_shared<Number>(last));
-      continue;
-    }
-    const Number number = last + 2 - random() % (random() % 8 == 0 ? last + 1 : 12);
-    const auto node = map.extract(number);
-    ASSERT_EQ(table.Extract(number), node.empty() ? nullptr : node.mapped()) << step;
-    ASSERT_EQ(table.size(), map.size());
-  }
-  ASSERT_FALSE(map.empty());
-  table.ForEach([&](const auto& object) { EXPECT_EQ(object, map.extract(map.begin()).mapped()); });
-  EXPECT_TRUE(map.empty());
-}
-
-TEST(NumberedTable, ForEachCallbackMayAddAndRemoveEntries) {
-  Table table;
-  for (const Number number : {1, 2, 3}) table.Add(number, std::make_shared<Number>(number));
-  Number visited = 0;
-  table.ForEach([&](const auto& object) {
-    EXPECT_EQ(*object, ++visited);
-    table.Extract(visited);
-    if (visited <= 97) table.Add(visited + 3, std::make_shared<Number>(visited + 3));
-  });
-  EXPECT_EQ(visited, 100u);
-}
 
 TEST(AdaptiveMutex, GivesMutualExclusionAndWakesAllSleepers) {
   AdaptiveMutex mutex;

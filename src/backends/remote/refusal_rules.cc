@@ -76,13 +76,13 @@ absl::Status TroubleStatus(const std::string& address, const ClientReply& reply)
   return BusyOf(reply) == Busy::kQueueFull ? WithFullQueue(std::move(busy)) : busy;
 }
 
-absl::Status ClosedStatus(const RequestState& request) {
+absl::Status ClosedStatus(const Request& request) {
   if (!request.may_have_happened())
     return absl::CancelledError("the coordinator is closed; open another");
   return absl::UnknownError("the coordinator was closed before an answer: it may have happened");
 }
 
-absl::Status TimeoutStatus(const RequestState& request, const TimeoutFacts& facts) {
+absl::Status TimeoutStatus(const Request& request, const TimeoutFacts& facts) {
   absl::Status cause = facts.trouble;
   if (!request.delays.own_refusal.ok() && !facts.is_crowded_out && (cause.ok() || facts.has_route))
     cause = request.delays.own_refusal;
@@ -108,7 +108,7 @@ absl::Status TimeoutStatus(const RequestState& request, const TimeoutFacts& fact
   return retry_after > absl::ZeroDuration() ? WithRetryAfter(late, retry_after) : late;
 }
 
-absl::StatusOr<Reply> AnswerTo(const RequestState& request, const ClientReply& reply) {
+absl::StatusOr<Reply> AnswerTo(const Request& request, const ClientReply& reply) {
   absl::StatusOr<Reply> answer = reply.answer == nullptr
                                      ? machine::DecodeReply(reply.reply)
                                      : absl::StatusOr<Reply>(std::move(*reply.answer));

@@ -44,7 +44,7 @@ absl::Status FailureStatus(const Verdict& verdict, const ClientReply& reply);
 // The refusal from `address`, as a cause for later errors.
 absl::Status TroubleStatus(const std::string& address, const ClientReply& reply);
 // The error of a request whose backend has closed.
-absl::Status ClosedStatus(const RequestState& request);
+absl::Status ClosedStatus(const Request& request);
 
 // What is known at a request's timeout.
 struct TimeoutFacts {
@@ -53,10 +53,10 @@ struct TimeoutFacts {
   bool has_route = false;       // a connection takes the request
   bool is_crowded_out = false;  // it waits because of overload
 };
-absl::Status TimeoutStatus(const RequestState& request, const TimeoutFacts& facts);
+absl::Status TimeoutStatus(const Request& request, const TimeoutFacts& facts);
 
 // The caller's result for a reply that is no refusal.
-absl::StatusOr<Reply> AnswerTo(const RequestState& request, const ClientReply& reply);
+absl::StatusOr<Reply> AnswerTo(const Request& request, const ClientReply& reply);
 
 }  // namespace tenure::backends
 

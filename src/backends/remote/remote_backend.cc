@@ -20,10 +20,11 @@ namespace tenure::backends {
 namespace {
 
 // For CallOptions::may_wait. Without parked releases, 32 processes that drop their guards lose 27 %
-// of their cycles on `grpc`, and 11 % on `http2` (bench/README.md, Compare two versions of Tenure).
+// of their cycles by default, and 11 % on `http2` (bench/README.md, Compare two versions of
+// Tenure).
 constexpr absl::Duration kParkedMax = absl::Microseconds(200);
 // The longest wait for a thread of a WakingGroup that gets no core. Without that wait, 16 threads
-// in each of three replicas lose 27 % of their cycles on `grpc`, and 6 % on `http2`.
+// in each of three replicas lose 27 % of their cycles by default, and 6 % on `http2`.
 constexpr absl::Duration kWakingMax = absl::Milliseconds(1);
 
 // Accepts calls from any thread, and passes them to the engine in batches.
@@ -46,7 +47,7 @@ class RemoteBackend final : public BackendOfMembers {
   }
   void CallByReference(const Command& command, CallOptions&& options, Done&& done) override {
     const bool on_loop = loop_->OnLoop();
-    RequestPtr pending = on_loop ? engine_->NewRequest() : std::make_unique<Request>();
+    RequestPtr pending = std::make_unique<Request>();
     Request& request = *pending;
     request.traits = TraitsOf(command, options);
     request.session = command.session;

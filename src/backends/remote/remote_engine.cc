@@ -1,7 +1,6 @@
 // RemoteEngine: its requests, and its end.
 #include "backends/remote/remote_engine.h"
 
-#include <cstddef>
 #include <cstdint>
 #include <utility>
 
@@ -11,17 +10,6 @@
 #include "tenure/errors.h"
 
 namespace tenure::backends {
-namespace {
-
-template <std::size_t kBytes>
-void Prefetch(const void* address) {
-  constexpr std::size_t kCacheLineBytes = 64;
-  for (std::size_t offset = 0; offset < kBytes; offset += kCacheLineBytes) {
-    __builtin_prefetch(static_cast<const char*>(address) + offset);
-  }
-}
-
-}  // namespace
 
 RemoteEngine::RemoteEngine(Loop* loop, LinkFactory factory, const RemoteBackendOptions& options)
     : loop_(loop),
@@ -113,21 +101,12 @@ void RemoteEngine::OnMessage(ServerMessage message) {
   bool not_leader = false;
   for (ClientReply& reply : message.replies) {
     not_leader |= reply.refusal == Refusal::kNotLeader;
-    if (&reply != &message.replies.back()) PrefetchAfter(reply.id);
     OnReply(reply, budget);
     cluster_.buffers().Keep(reply.reply);
   }
   for (const std::string& bytes : message.events) OnEventOrHint(bytes, budget);
   batcher_.FlushSoon();  // with fewer requests in flight, the batch may now be large enough
   if (!not_leader) SendQueued();
-}
-
-// Prefetches the two requests after `id` into the processor's cache, while the callback of `id`
-// runs. With hundreds in flight, a request has left the cache when its reply comes, and replies
-// mostly come in order.
-void RemoteEngine::PrefetchAfter(std::uint64_t id) const {
-  if (const Request* const later = requests_.Find(id + 2)) Prefetch<sizeof(Request)>(later);
-  if (const Request* const next = requests_.Find(id + 1)) Prefetch<1>(next->message.command.data());
 }
 
 void RemoteEngine::OnReply(const ClientReply& reply, TurnBudget& budget) {
@@ -162,7 +141,7 @@ void RemoteEngine::OnRefusal(Request& request, const ClientReply& reply) {
 // ---- The end of a request
 
 void RemoteEngine::Complete(Request& request, const ClientReply& reply, TurnBudget& budget) {
-  RequestPtr ended = requests_.OnReply(request, reply.reply.size(), Clock());
+  const RequestPtr ended = requests_.OnReply(request, reply.reply.size(), Clock());
   if (requests_.NextPushedBack() != nullptr) ResendPushedBack();
   if (request.traits.renews || MayCallBack(budget)) {
     std::move(request.done)(AnswerTo(request, reply));
@@ -172,13 +151,13 @@ void RemoteEngine::Complete(Request& request, const ClientReply& reply, TurnBudg
                      std::move(done)(std::move(answer));
                    });
   }
-  AfterCallback(std::move(ended));
+  AfterCallback(*ended);
 }
 
 void RemoteEngine::Fail(Request& request, absl::Status why) {
-  RequestPtr ended = requests_.Remove(request);
+  const RequestPtr ended = requests_.Remove(request);
   std::move(ended->done)(std::move(why));
-  AfterCallback(std::move(ended));
+  AfterCallback(*ended);
 }
 
 void RemoteEngine::TimeOut(Request& request) {
@@ -192,18 +171,12 @@ void RemoteEngine::TimeOut(Request& request) {
   Fail(request, TimeoutStatus(request, facts));
 }
 
-void RemoteEngine::AfterCallback(RequestPtr ended) {
-  if (ended->traits.stores_progress) SendCloses(ended->session, /*is_in_hurry=*/false);
-  if (ended->traits.settles && !settled_.empty() && !requests_.has_settling()) {
+void RemoteEngine::AfterCallback(const Request& ended) {
+  if (ended.traits.stores_progress) SendCloses(ended.session, /*is_in_hurry=*/false);
+  if (ended.traits.settles && !settled_.empty() && !requests_.has_settling()) {
     for (auto& settled : std::exchange(settled_, {})) callbacks_.Add(*loop_, std::move(settled));
   }
   if (drained_ && requests_.empty()) std::exchange(drained_, nullptr)();
-  constexpr std::size_t kSpareBytesMax = 1024;
-  if (spare_ != nullptr || ended->message.command.capacity() > kSpareBytesMax) return;
-  static_cast<RequestState&>(*ended) = {};
-  ended->done = nullptr;
-  ended->message.command.clear();
-  spare_ = std::move(ended);
 }
 
 // ---- Actions

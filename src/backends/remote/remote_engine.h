@@ -37,12 +37,6 @@ class RemoteEngine final : private ClusterLink::User,
  public:
   RemoteEngine(Loop* loop, LinkFactory factory, const RemoteBackendOptions& options);
 
-  // Returns an empty request for Start(). Reuses the object of the last one that has ended, to save
-  // an allocation.
-  RequestPtr NewRequest() {
-    RequireOnLoop(*loop_);
-    return spare_ != nullptr ? std::move(spare_) : std::make_unique<Request>();
-  }
   void Start(RequestPtr request);
   void Listen(SessionId session, Revision after, std::shared_ptr<EventSink> sink);
   void Unlisten(SessionId session);
@@ -88,7 +82,6 @@ class RemoteEngine final : private ClusterLink::User,
   void OnRefused(const absl::Status& why) override;
 
   // ---- Replies
-  void PrefetchAfter(std::uint64_t id) const;
   // True if the next callback may run at once: none is queued, and the turn has budget left. One
   // message can have thousands of answers and events, and the remaining callbacks are queued in
   // order in callbacks_. The callback of a renewal always runs at once.
@@ -102,7 +95,7 @@ class RemoteEngine final : private ClusterLink::User,
   void Complete(Request& request, const ClientReply& reply, TurnBudget& budget);
   void Fail(Request& request, absl::Status why);
   void TimeOut(Request& request);
-  void AfterCallback(RequestPtr ended);
+  void AfterCallback(const Request& ended);
 
   // ---- Actions
   Reach reach() const {
@@ -147,7 +140,6 @@ class RemoteEngine final : private ClusterLink::User,
   Phase phase_ = Phase::kRunning;
 
   RequestTable requests_;
-  RequestPtr spare_;
   Subscriptions subscriptions_;
   WorkChain callbacks_;
   std::vector<absl::AnyInvocable<void() &&>> settled_;

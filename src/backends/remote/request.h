@@ -8,6 +8,7 @@
 #include <optional>
 #include <variant>
 
+#include "absl/container/btree_map.h"
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "tenure/backend.h"
@@ -70,7 +71,8 @@ struct Delays {
   absl::Status own_refusal;  // the last refusal, if that concerns only this request
 };
 
-struct RequestState {
+struct Request {
+  std::uint64_t id() const { return message.id; }
   // True if the object that CallOptions::wanted points to was destroyed. The request is then not
   // sent again.
   bool is_abandoned() const { return owner.has_value() && owner->expired(); }
@@ -95,14 +97,12 @@ struct RequestState {
   int pause_ticks = 0;  // in kPaused and kPushedBack: the ticks that pass before one resends it
   std::size_t reply_bytes = 0;  // in flight in Lane::kRead: its share of the ReadWindow
   Delays delays;
-};
-struct Request : RequestState {
-  std::uint64_t id() const { return message.id; }
 
   Backend::Done done;
   ClientRequest message;
 };
 using RequestPtr = std::unique_ptr<Request>;
+using RequestsById = absl::btree_map<std::uint64_t, RequestPtr>;
 
 }  // namespace tenure::backends
 

@@ -25,7 +25,7 @@ RequestAction RequestTable::Start(RequestPtr added, Reach reach, Now now) {
   Request& request = *added;
   request.message.id = ++last_id_;
   request.lane = request.traits.lane;
-  requests_.Add(last_id_, std::move(added));
+  requests_.emplace_hint(requests_.end(), last_id_, std::move(added));
   if (request.traits.closes && closes_.HasOutcomes(request.session)) {
     Move(request, Stage::kNew, Stage::kHeld);
     closes_.Hold(request, now());
@@ -95,7 +95,7 @@ RequestPtr RequestTable::OnReply(Request& request, std::size_t bytes, Now now) {
   if (request.lane == Lane::kRead) queue_.reads().OnReply(request, bytes, now());
   if (request.lane == Lane::kLongReply) queue_.OnLongReply(bytes);
   Move(request, Stage::kInFlight, Stage::kDone);
-  return requests_.Extract(request.id());
+  return std::move(requests_.extract(request.id()).mapped());
 }
 
 RequestPtr RequestTable::Remove(Request& request) {
@@ -103,7 +103,7 @@ RequestPtr RequestTable::Remove(Request& request) {
   if (request.stage == Stage::kInFlight && request.lane == Lane::kRead)
     queue_.reads().OnOverdue(request);
   Move(request, request.stage, Stage::kDone);
-  return requests_.Extract(request.id());
+  return std::move(requests_.extract(request.id()).mapped());
 }
 
 std::vector<std::uint64_t> RequestTable::OnDisconnected(bool none_ran) {

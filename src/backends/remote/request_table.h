@@ -6,6 +6,7 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
+#include <iterator>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -19,7 +20,6 @@
 #include "backends/remote/refusal_rules.h"
 #include "backends/remote/request.h"
 #include "backends/remote/send_queue.h"
-#include "base/numbered_table.h"
 #include "tenure/transport.h"
 #include "tenure/types.h"
 
@@ -94,12 +94,21 @@ class RequestTable {
 
   // ---- Queries
 
-  Request* Find(std::uint64_t id) const { return requests_.Find(id).get(); }
+  Request* Find(std::uint64_t id) const {
+    const auto found = requests_.find(id);
+    return found == requests_.end() ? nullptr : found->second.get();
+  }
   // The first call builds an index. So the index costs nothing to a client without a shortcut.
   Request* FindCommand(SessionId session, Sequence sequence);
   // Visits all requests, oldest first. `visit` may start and end any request.
   void ForEach(auto visit) const {
-    requests_.ForEach([&visit](const RequestPtr& request) { visit(*request); });
+    for (auto it = requests_.begin(); it != requests_.end();) {
+      const std::uint64_t id = it->first;
+      const std::pair before(last_id_, requests_.size());
+      visit(*it->second);
+      const bool is_unchanged = before == std::pair(last_id_, requests_.size());
+      it = is_unchanged ? std::next(it) : requests_.upper_bound(id);
+    }
   }
   bool AnyOf(absl::FunctionRef<bool(const Request&)> matches) const;  // takes O(n)
 
@@ -164,14 +173,14 @@ class RequestTable {
   void IndexCommand(const Request& request);
   void NoteRefusal(Request& request, const Verdict& verdict, const absl::Status& trouble);
 
-  NumberedTable<RequestPtr> requests_;
+  RequestsById requests_;
   std::uint64_t last_id_ = 0;  // ids are never reused, so a late reply matches no newer request
   std::optional<CommandIds> command_ids_;
   SendQueue queue_;
   CloseOrder closes_;
   absl::btree_set<ResendRank> pushed_back_;
   Counts counts_;
-  int patient_ = 0;          // the requests with RequestState::is_patient
+  int patient_ = 0;          // the requests with Request::is_patient
   std::size_t refused_ = 0;  // the requests with Delays::any_concerned_others
 };
 

@@ -35,7 +35,7 @@ void SendQueue::Remove(const Request& request) {
   }
 }
 
-Request* SendQueue::FindNext(const NumberedTable<RequestPtr>& requests) {
+Request* SendQueue::FindNext(const RequestsById& requests) {
   std::array order = {Lane::kUrgent, Lane::kLongReply, Lane::kOrdinary, Lane::kRead};
   if (is_turn_of_reads_) std::swap(order[2], order[3]);
   for (const Lane lane : order) {
@@ -46,13 +46,13 @@ Request* SendQueue::FindNext(const NumberedTable<RequestPtr>& requests) {
   return nullptr;
 }
 
-Request* SendQueue::NextIn(Lane lane, const NumberedTable<RequestPtr>& requests) {
+Request* SendQueue::NextIn(Lane lane, const RequestsById& requests) {
   std::deque<std::uint64_t>& ids = QueueOf(lane).ids;
-  while (requests.Find(ids.front()) == nullptr) ids.pop_front();
-  Request* const oldest = requests.Find(ids.front()).get();
+  while (!requests.contains(ids.front())) ids.pop_front();
+  Request* const oldest = requests.at(ids.front()).get();
   if (lane != Lane::kRead) return oldest;
-  while (requests.Find(ids.back()) == nullptr) ids.pop_back();
-  Request* const newest = requests.Find(ids.back()).get();
+  while (!requests.contains(ids.back())) ids.pop_back();
+  Request* const newest = requests.at(ids.back()).get();
   // If reads time out in the queue, the oldest will probably be next, and a reply to it would come
   // too late. The exception is a patient read, which may wait twice as long as those.
   if (oldest->timeout < 2 * gave_up_after_) return newest;

@@ -78,7 +78,7 @@ CallPtr Backlog::PopSendable(Instant now) {
 // If the backend has given up the window's oldest command, only the answer to its cancel makes
 // room. So that cancel gets the window's last slot.
 CallPtr Backlog::PopCancelOfOldest() {
-  const CallPtr& oldest = window_.oldest();
+  const CallPtr oldest = window_.oldest();
   if (oldest == nullptr || oldest->doubts == 0) return nullptr;
   Queue& reserved = MutableQueue(Rank::kReserved);
   const auto cancel = std::ranges::find_if(reserved, [&oldest](const CallPtr& call) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <ranges>
 #include <utility>
 #include <variant>
 
@@ -307,7 +308,7 @@ std::vector<CallTable::Step> CallTable::OnSessionEnd(bool sends_reserved) {
     }
     FailCall(*call, actions);
   }
-  window_.open = {};
+  window_.open.clear();
   backlog_.Clear();
   order_ = {};
   return steps;
@@ -340,7 +341,8 @@ CallActions CallTable::OnTurn(const CallPtr& call, Instant now) {
 std::vector<CallPtr> CallTable::AllCalls() const {
   std::vector<CallPtr> calls;
   const auto add = [&calls](const CallPtr& call) { calls.push_back(call); };
-  window_.open.ForEach(add);
+  std::ranges::for_each(window_.open | std::views::values, add);
+  std::ranges::sort(calls, {}, &Call::sequence);
   for (const Rank rank : {Rank::kReserved, Rank::kFetch, Rank::kNew})
     std::ranges::for_each(backlog_.queue(rank), add);
   order_.ForEach(add);
@@ -361,7 +363,7 @@ void CallTable::Send(const CallPtr& call, CallActions& actions) {
   Require(!backlog_.AwaitsErasure(*call), "a recorded session asks for no lock_delay");
   call->stage = Stage::kSent;
   call->command.sequence = window_.sequences.Next();
-  window_.open.Add(call->sequence(), call);
+  window_.open.emplace(call->sequence(), call);
   call->is_counted = call->rank == Rank::kNew;
   if (call->is_counted) limit_.OnSent();
   actions.send = true;
@@ -373,7 +375,7 @@ void CallTable::Finish(Call& call, CallActions& actions) {
   Discount(call);
   window_.sequences.Finish(call.sequence());
   if (call.blocks_name) FreeName(call, actions);
-  window_.open.Extract(call.sequence());
+  window_.open.erase(call.sequence());
 }
 
 void CallTable::DropUnsent(Call& call, Instant now, CallActions& actions) {

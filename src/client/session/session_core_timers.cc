@@ -84,7 +84,7 @@ void SessionCore::OnSharedTimer() {
   earliest_deadline_ = Instant::InfiniteFuture();
   timed_through_ = std::max(timed_through_, calls_.sequences().through());
   while (timed_through_ < calls_.sequences().last()) {
-    if (const CallPtr& call = calls_.window().open.Find(++timed_through_)) SetOwnTimer(call);
+    if (const CallPtr call = calls_.window().Find(++timed_through_)) SetOwnTimer(call);
   }
   const Instant next_scan = loop().Now() + kBacklogScanEveryMin;
   for (const CallPtr& call : calls_.backlog().queue(Rank::kNew)) WatchInBacklog(call, next_scan);

@@ -8,7 +8,6 @@
 #include <variant>
 #include <vector>
 
-#include "base/reset_in_place.h"
 #include "machine/codec.h"
 #include "protocol/refusals.h"
 #include "tenure/session.h"
@@ -27,7 +26,8 @@ void LimitLongReplies(Requester& requester) {
     requester.out_bytes += bytes;
     return;
   }
-  ResetInPlace(newest.reply);
+  newest.reply.clear();
+  newest.reply.shrink_to_fit();
   newest.refusal = Refusal::kUncertain;
   newest.message = "too many long answers at once";
 }
