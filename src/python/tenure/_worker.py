@@ -26,6 +26,10 @@ _contexts = itertools.count(1)
 # The worker whose callback this thread or task is in.
 calling: contextvars.ContextVar[Worker | None] = contextvars.ContextVar("tenure", default=None)
 
+# A thread that waits for the GIL wakes every 5 ms. So thousands of them, as at the start of a large group, leave no CPU
+# time to its holder. A thread that waits for a semaphore sleeps.
+_STARTING_THREADS_MAX = 16
+
 Self = TypeVar("Self", bound="Worker")
 
 
@@ -59,6 +63,7 @@ class Worker:
         self._drain_timeout_ms = _c.milliseconds(drain_timeout)
         self._hold_limit_ms = _c.hold_limit_ms(hold_limit)
         self._calls: set[object] = set()  # one for each block of _busy()
+        self._starting = threading.Semaphore(_STARTING_THREADS_MAX)
         self._closing = False
         self._title = title
         self._on_error = on_error
@@ -219,7 +224,9 @@ class Worker:
         if sys.version_info < (3, 13):
             # A child that a thread of C forks fails at its exit (https://github.com/python/cpython/issues/102512).
             with contextlib.suppress(RuntimeError):  # no thread can be started
-                return on_new_thread(lambda: self._run_here(function, arguments, under)).result()
+                with self._starting:
+                    ended = on_new_thread(lambda: self._run_here(function, arguments, under))
+                return ended.result()
         return self._run_here(function, arguments, under)
 
     def _run_here(self, function: _c.Function, arguments: Sequence[object], under: Guard | None) -> errors.Error | None:
