@@ -90,8 +90,10 @@ part_installed() {
   step tests/build.sh release installed_targets replica_program
   export CCACHE_READONLY=1
   step tests/package/from_source.sh
-  for test in run debian conan warnings; do step "tests/package/$test.sh" build/package; done
-  step cpack --config build/package/CPackConfig.cmake -B build/debs
+  for test in run conan warnings; do step "tests/package/$test.sh" build/package; done
+  step run_block build_with_profile
+  step tests/package/debian.sh build/profiled
+  step cpack --config build/profiled/CPackConfig.cmake -B build/debs
   step .ci/debian bookworm tests/package/bare_packages.sh build/debs/*.deb
   step .ci/debian bookworm tests/package/bare_image.sh build/release/bin/{tenure,replica}
 }

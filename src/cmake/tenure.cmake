@@ -76,6 +76,22 @@ elseif(TENURE_SANITIZE)
   message(FATAL_ERROR "TENURE_SANITIZE is '${TENURE_SANITIZE}'; use address, thread or an empty value")
 endif()
 
+# The options of the layers that the training runs. Their profiles lie beside their objects.
+set(tenure_profile_options)
+if(TENURE_PROFILE AND NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  message(FATAL_ERROR "TENURE_PROFILE needs GCC")
+elseif(TENURE_PROFILE STREQUAL "generate")
+  set(tenure_profile_options -fprofile-generate -fprofile-update=atomic)
+  target_link_options(tenure_build_flags INTERFACE -fprofile-generate)
+elseif(TENURE_PROFILE STREQUAL "use")
+  # Without partial training, GCC optimises for size what the training has not run. The correction is for threads that
+  # were still running when the profile was written. The further inlining makes GCC warn of paths that never run.
+  set(tenure_profile_options -fprofile-use -fprofile-partial-training -fprofile-correction -Werror=missing-profile
+    -Wno-array-bounds)
+elseif(TENURE_PROFILE)
+  message(FATAL_ERROR "TENURE_PROFILE is '${TENURE_PROFILE}'; use generate, use or an empty value")
+endif()
+
 include(${CMAKE_CURRENT_LIST_DIR}/precompiled.cmake)
 
 function(tenure_define_parts target)
@@ -145,6 +161,9 @@ function(tenure_layer name)
   target_link_libraries(${target} PRIVATE tenure_build_flags)
   # Otherwise GCC inlines no exported function of position-independent code.
   target_compile_options(${target} PRIVATE -fno-semantic-interposition ${TENURE_LIBRARY_OPTIONS})
+  if(LAYER_PART MATCHES "^(tenure|net|http2|grpc|sqlite)$" AND NOT name MATCHES "^(backup|config|engine_backend|groups|transport)$")
+    target_compile_options(${target} PRIVATE ${tenure_profile_options})
+  endif()
   # These layers mostly wait, and instrumented code compiles twice as fast without optimisation.
   if(TENURE_SANITIZE AND (NOT LAYER_PART MATCHES "^(tenure|testing)$" OR name MATCHES "backup|config|groups|contract"))
     target_compile_options(${target} PRIVATE -O0)

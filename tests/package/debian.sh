@@ -12,7 +12,7 @@ trap 'rm -rf "$scratch"' EXIT
 
 ln -s "$(realpath "$build")" "$scratch/built"
 command=$("$here/../manual/block.sh" install_debian_packages |
-  sed -n '/^cpack /{s|build/package|built|;s|-B build|-B packages|p}')
+  sed -n '/^cpack /{s|build/profiled|built|;s|-B build|-B packages|p}')
 (cd "$scratch" && quietly sh -c "${command:?the manual has no such command}")
 for package in "$scratch"/packages/*.deb; do
   dpkg-deb -W --showformat='${Package} ${Version}, needs ${Depends}\n' "$package"
