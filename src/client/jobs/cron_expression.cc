@@ -26,6 +26,7 @@ constexpr absl::string_view kMonthNames[] = {"january",   "february", "march",  
                                              "september", "october",  "november", "december"};
 constexpr absl::string_view kWeekdayNames[] = {"sunday",   "monday", "tuesday", "wednesday",
                                                "thursday", "friday", "saturday"};
+constexpr std::size_t kSaturday = 6;
 constexpr std::size_t kSecondSunday = 7;
 
 // The values that one field may have.
@@ -35,6 +36,13 @@ struct CronRange {
   std::size_t max;
   absl::Span<const absl::string_view> names = {};  // from `min` on
 };
+constexpr CronRange kMinutes = {"minute", 0, 59};
+constexpr CronRange kHours = {"hour", 0, 23};
+constexpr CronRange kDays = {"day of the month", 1, 31};
+constexpr CronRange kMonths = {"month", 1, 12, kMonthNames};
+constexpr CronRange kWeekdays = {"day of the week", 0, kSecondSunday, kWeekdayNames};
+
+bool IsStar(absl::string_view text) { return text == "*" || text == "?"; }
 
 std::optional<std::size_t> ParseCronNumber(absl::string_view text) {
   std::size_t number = 0;
@@ -54,41 +62,60 @@ absl::StatusOr<std::size_t> ParseCronValue(absl::string_view text, const CronRan
                                                  range.names.empty() ? "" : ", or a name"));
 }
 
-// Adds one element of a list: a value, a range or `*`. The last two may have a step.
+// Adds an element such as MON#1.
+absl::Status AddNthWeekday(absl::string_view element, CronField& field) {
+  const std::pair<absl::string_view, absl::string_view> parts =
+      absl::StrSplit(element, absl::MaxSplits('#', 1));
+  const absl::StatusOr<std::size_t> weekday = ParseCronValue(parts.first, kWeekdays);
+  if (!weekday.ok()) return weekday.status();
+  const std::size_t week = ParseCronNumber(parts.second).value_or(0);
+  if (week == 0 || week > field.by_week.size()) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("'", Escaped(element), "' needs a number from 1 to 5 after the #"));
+  }
+  field.by_week[week - 1].set(*weekday == 0 ? kSecondSunday : *weekday);
+  return absl::OkStatus();
+}
+
+// Adds one element of a list: a value, a range or `*`. Each may have a step.
 absl::Status AddCronElement(absl::string_view element, const CronRange& range, CronField& field) {
   const auto invalid = [element](const auto&... why) {
     return absl::InvalidArgumentError(absl::StrCat("'", Escaped(element), "' ", why...));
   };
   const std::vector<absl::string_view> stepped = absl::StrSplit(element, absl::MaxSplits('/', 1));
   const std::vector<absl::string_view> ends = absl::StrSplit(stepped[0], absl::MaxSplits('-', 1));
-  const bool is_star = stepped[0] == "*";
+  const bool is_star = IsStar(stepped[0]);
   const absl::StatusOr<std::size_t> first =
       is_star ? range.min : ParseCronValue(ends.front(), range);
   absl::StatusOr<std::size_t> last = is_star ? range.max : ParseCronValue(ends.back(), range);
   if (!first.ok() || !last.ok()) return first.ok() ? last.status() : first.status();
-  if (range.max == kSecondSunday && *last == 0 && *first > 0)
-    last = kSecondSunday;  // as in SAT-SUN
+  if (&range == &kWeekdays && *last == 0 && *first > 0) last = kSecondSunday;  // as in SAT-SUN
   if (*first > *last) return invalid("runs backwards: write two ranges, with a comma");
 
   std::size_t step = 1;
   if (stepped.size() == 2) {
+    // As in Kubernetes, 5/15 runs to the field's end, and a week ends on Saturday.
     if (!is_star && ends.size() == 1)
-      return invalid("has a step without a range: write ", *first, "-", range.max, "/N");
-    step = ParseCronNumber(stepped[1]).value_or(0);
-    // A step begins again with each hour, day, month or year. So */90 would not mean 90 minutes.
-    const std::size_t size = range.max - range.min + 1;
-    if (step == 0 || step > size)
-      return invalid("needs a step from 1 to ", size, ". For a longer period, use Every");
+      last = &range == &kWeekdays ? std::max(*first, kSaturday) : range.max;
+    step = std::min(ParseCronNumber(stepped[1]).value_or(0), field.values.size());
+    if (step == 0) return invalid("needs a step of 1 or more");
   }
   for (std::size_t value = *first; value <= *last; value += step) field.values.set(value);
   return absl::OkStatus();
 }
 
 absl::Status ParseCronField(absl::string_view text, const CronRange& range, CronField& field) {
-  field.begins_with_star = absl::StartsWith(text, "*");
+  field.begins_with_star = IsStar(text.substr(0, 1));
   absl::Status status;
-  for (const absl::string_view element : absl::StrSplit(text, ','))
-    status.Update(AddCronElement(element, range, field));
+  for (const absl::string_view element : absl::StrSplit(text, ',')) {
+    if (&range == &kDays && absl::EqualsIgnoreCase(element, "L")) {
+      field.has_last_day = true;
+    } else if (&range == &kWeekdays && absl::StrContains(element, '#')) {
+      status.Update(AddNthWeekday(element, field));
+    } else {
+      status.Update(AddCronElement(element, range, field));
+    }
+  }
   return status;
 }
 
@@ -111,12 +138,11 @@ absl::StatusOr<CronExpression> CronExpression::Parse(absl::string_view text) {
         "@hourly, @daily, @weekly, @monthly or @yearly");
   }
   CronExpression parsed;
-  absl::Status status = ParseCronField(fields[0], {"minute", 0, 59}, parsed.minute_);
-  status.Update(ParseCronField(fields[1], {"hour", 0, 23}, parsed.hour_));
-  status.Update(ParseCronField(fields[2], {"day of the month", 1, 31}, parsed.day_));
-  status.Update(ParseCronField(fields[3], {"month", 1, 12, kMonthNames}, parsed.month_));
-  status.Update(ParseCronField(fields[4], {"day of the week", 0, kSecondSunday, kWeekdayNames},
-                               parsed.weekday_));
+  absl::Status status = ParseCronField(fields[0], kMinutes, parsed.minute_);
+  status.Update(ParseCronField(fields[1], kHours, parsed.hour_));
+  status.Update(ParseCronField(fields[2], kDays, parsed.day_));
+  status.Update(ParseCronField(fields[3], kMonths, parsed.month_));
+  status.Update(ParseCronField(fields[4], kWeekdays, parsed.weekday_));
   if (!status.ok()) return status;
   if (parsed.weekday_.values[0]) parsed.weekday_.values.set(kSecondSunday);
   return parsed;
@@ -124,9 +150,11 @@ absl::StatusOr<CronExpression> CronExpression::Parse(absl::string_view text) {
 
 bool CronExpression::Matches(absl::CivilDay day) const {
   if (!month_.values[static_cast<std::size_t>(day.month())]) return false;
-  const bool by_date = day_.values[static_cast<std::size_t>(day.day())];
+  const auto date = static_cast<std::size_t>(day.day());
+  const bool by_date = day_.values[date] || (day_.has_last_day && (day + 1).day() == 1);
   // Abseil counts from Monday as 0.
-  const bool by_weekday = weekday_.values[static_cast<std::size_t>(absl::GetWeekday(day)) + 1];
+  const std::size_t weekday = static_cast<std::size_t>(absl::GetWeekday(day)) + 1;
+  const bool by_weekday = weekday_.values[weekday] || weekday_.by_week[(date - 1) / 7][weekday];
   return day_.begins_with_star || weekday_.begins_with_star ? by_date && by_weekday
                                                             : by_date || by_weekday;
 }

@@ -2,6 +2,7 @@
 #ifndef TENURE_CLIENT_JOBS_CRON_EXPRESSION_H_
 #define TENURE_CLIENT_JOBS_CRON_EXPRESSION_H_
 
+#include <array>
 #include <bitset>
 #include <optional>
 
@@ -14,6 +15,9 @@ namespace tenure::client_internal {
 struct CronField {
   std::bitset<60> values;
   bool begins_with_star = false;
+  bool has_last_day = false;  // `L`
+  // For each week of the month, its weekdays. MON#2 is Monday in the second.
+  std::array<std::bitset<8>, 5> by_week = {};
 };
 
 class CronExpression {
@@ -23,7 +27,7 @@ class CronExpression {
 
   // The first matching minute from `first` on, if there is one up to the day `last`.
   std::optional<absl::CivilMinute> FirstFrom(absl::CivilMinute first, absl::CivilDay last) const;
-  // Whether the minute or the hour begins with `*`.
+  // Whether the minute or the hour begins with `*` or `?`.
   bool follows_clock() const { return minute_.begins_with_star || hour_.begins_with_star; }
 
  private:

@@ -36,11 +36,20 @@ std::vector<std::string> Ticks(const char* expression, absl::CivilDay day, int c
 
 constexpr absl::CivilDay kTuesday(2030, 1, 1);
 
-TEST(CronTest, NamesAndMacrosEqualTheirNumbers) {
+TEST(CronTest, EachSpellingEqualsItsPlainForm) {
   for (const auto& [spelled, plain] : std::vector<std::pair<const char*, const char*>>{
            {"0 3 * * MON-FRI", "0 3 * * 1-5"},
            {" 00\t03  * Jan,june,SEPT sunday\n", "0 3 * 1,6,9 7"},
            {"0 0 * * sat-sun", "0 0 * * 0,6"},
+           {"0 0 ? * MON", "0 0 * * 1"},
+           {"?/20 ? 5 ? ?", "*/20 * 5 * *"},
+           {"0/15 5/6 * * *", "0,15,30,45 5,11,17,23 * * *"},
+           {"0 0 * * MON/2", "0 0 * * 1,3,5"},
+           {"0 0 * * 7/2", "0 0 * * 0"},
+           {"*/90 * * * *", "0 * * * *"},
+           {"5-59/18446744073709551615 * * * *", "5 * * * *"},
+           {"0 0 */100,1-7 * MON", "0 0 ? * mon#1"},
+           {"0 0 * * 0#5,SAT#2", "0 0 * * 7#5,6#2"},
            {"@hourly", "0 * * * *"},
            {"@DAILY", "0 0 * * *"},
            {"@midnight", "0 0 * * *"},
@@ -59,6 +68,16 @@ TEST(CronTest, DayMatchesEitherFieldUnlessOneBeginsWithAStar) {
               ElementsAre("2030-01-07 00:00+0000", "2030-01-21 00:00+0000"));
   EXPECT_THAT(Ticks("0 0 29 2 */7", absl::CivilDay(2088, 3, 1), 1),
               ElementsAre("2128-02-29 00:00+0000"));
+}
+
+TEST(CronTest, LastDayAndNthWeekdayFollowTheMonth) {
+  EXPECT_THAT(
+      Ticks("0 0 15,L * *", absl::CivilDay(2032, 1, 20), 3),
+      ElementsAre("2032-01-31 00:00+0000", "2032-02-15 00:00+0000", "2032-02-29 00:00+0000"));
+  EXPECT_THAT(Ticks("0 0 * * MON#1", kTuesday, 4),
+              ElementsAre("2030-01-07 00:00+0000", "2030-02-04 00:00+0000", "2030-03-04 00:00+0000",
+                          "2030-04-01 00:00+0000"));
+  EXPECT_THAT(Ticks("0 0 * 2 SUN#5", kTuesday, 1), ElementsAre("2032-02-29 00:00+0000"));
 }
 
 TEST(CronTest, OnlyAStarInTheMinuteOrTheHourFollowsTheClock) {
@@ -85,14 +104,16 @@ TEST(CronTest, EachErrorNamesItsCause) {
                                                         {"1,,2 * * * *", "no minute"},
                                                         {"* 24 * * *", "no hour"},
                                                         {"* * 0 * *", "no day of the month"},
-                                                        {"* * L * *", "no day of the month"},
+                                                        {"* * L-3 * *", "no day of the month"},
+                                                        {"L * * * *", "no minute"},
+                                                        {"* * 1#1 * *", "no day of the month"},
                                                         {"* * * ma *", "no month"},
-                                                        {"* * * * ?", "no day of the week"},
+                                                        {"* * * * MON#6", "from 1 to 5"},
+                                                        {"* * * * MON#", "from 1 to 5"},
+                                                        {"* * * * *#1", "no day of the week"},
                                                         {"* * * * 8", "no day of the week"},
                                                         {"* 22-2 * * *", "backwards"},
-                                                        {"5/10 * * * *", "write 5-59/N"},
                                                         {"*/0 * * * *", "step"},
-                                                        {"*/90 * * * *", "use Every"},
                                                         {"0 0 30 2 *", "never fires"},
                                                         {"0 0 31 4,6 *", "never fires"},
                                                         {"* 2 25-31 3 */7", "never fires"}}) {
