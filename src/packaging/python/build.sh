@@ -51,7 +51,7 @@ python -m build --no-isolation --sdist --outdir "$dist" "$package"
 # The wheel comes from the source distribution, which shows that this is complete.
 tar -xf "$dist"/*.tar.gz -C sdist --strip-components=1
 settings=("CMAKE_PREFIX_PATH=$libraries" "CMAKE_IGNORE_PREFIX_PATH=/;/usr" "NGHTTP2_LIBRARY=$libraries/lib/libnghttp2.a"
-  OPENSSL_USE_STATIC_LIBS=ON CMAKE_INSTALL_LIBDIR=lib TENURE_BUILD_SYSTEMD=OFF TENURE_BUILD_{HTTP,K8S,PROMETHEUS}=ON)
+  OPENSSL_USE_STATIC_LIBS=ON CMAKE_INSTALL_LIBDIR=lib TENURE_BUILD_SYSTEMD=OFF TENURE_BUILD_{HTTP,K8S,PROMETHEUS}"=ON")
 cmake -S sdist -B "$scratch/build" -DCMAKE_BUILD_TYPE=Release "${settings[@]/#/-D}"
 "$package/../profile/train.sh" "$scratch/build"
 python -m build --no-isolation --wheel --outdir plain sdist -C"build-dir=$scratch/build" "${settings[@]/#/-Ccmake.define.}" \
