@@ -37,8 +37,8 @@ class Locks::HindranceSearch {
 
   Hindrance Follow(const Lock& start, const Demand& asked, const Wait* wait) {
     const Lock* lock = &start;
-    bool is_hidden =
-        false;  // another client has named `lock`, which the asker may have no rule for
+    // Whether another client has named `lock`. The asker may have no rule for it.
+    bool is_hidden = false;
     for (Demand demand = asked; !IsBlockedByItself(*lock, demand); demand = DemandOf(*wait)) {
       const Wait* const first = lock->first();
       wait = first == nullptr || first == wait ? nullptr : BlockedPartOf(*first);
