@@ -168,7 +168,7 @@ bool IsNameOfVolunteer(absl::string_view name) {
 // Another host may have only a copy of that volume, and the voter would then vote twice.
 absl::StatusOr<std::string> NameWithData(const std::string& name, const std::string& data,
                                          const ReplicaHost& host) {
-  const std::string owner = host.OwnerOf(data).value_or("");
+  std::string owner = host.OwnerOf(data).value_or("");
   if (!IsNameOfVolunteer(owner)) return name;
   if (owner.substr(0, owner.rfind('.')) == name.substr(0, name.rfind('.'))) return owner;
   return absl::FailedPreconditionError(absl::StrCat(
