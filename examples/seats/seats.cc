@@ -17,6 +17,7 @@
 #include <cstdlib>
 #include <iostream>
 #include <memory>
+#include <stop_token>
 #include <string>
 #include <thread>
 #include <utility>
@@ -89,21 +90,26 @@ class SeatService final : public Seats::CallbackService {
 
   ServerUnaryReactor* Reserve(CallbackServerContext* context, const Wish* wish,
                               Booking* booking) override {
-    return Once("seats.Reserve", context, *wish, booking, [=, this](tenure::Attempt& attempt) {
-      booking->set_id(attempt.unique_key());  // a retry gets the same
-      *booking->mutable_seats() = wish->seats();
-      return ReserveSeats(OrderOf(*context, *booking));
-    });
+    return Once("seats.Reserve", context, *wish, booking,
+                [=, this](tenure::Attempt& attempt, std::stop_token gone) {
+                  booking->set_id(attempt.unique_key());  // a retry gets the same
+                  *booking->mutable_seats() = wish->seats();
+                  return ReserveSeats(OrderOf(*context, *booking), std::move(gone));
+                });
   }
   ServerUnaryReactor* Confirm(CallbackServerContext* context, const Booking* booking,
                               Done* done) override {
     return Once("seats.Confirm", context, *booking, done,
-                [=, this](tenure::Attempt&) { return Buy(OrderOf(*context, *booking)); });
+                [=, this](tenure::Attempt&, std::stop_token gone) {
+                  return Buy(OrderOf(*context, *booking), std::move(gone));
+                });
   }
   ServerUnaryReactor* Cancel(CallbackServerContext* context, const Booking* booking,
                              Done* done) override {
     return Once("seats.Cancel", context, *booking, done,
-                [=, this](tenure::Attempt&) { return FreeSeats(OrderOf(*context, *booking)); });
+                [=, this](tenure::Attempt&, const std::stop_token&) {
+                  return FreeSeats(OrderOf(*context, *booking));
+                });
   }
 
  private:
@@ -124,28 +130,30 @@ class SeatService final : public Seats::CallbackService {
 
   ServerUnaryReactor* Once(const char* scope, CallbackServerContext* context, const auto& request,
                            auto* response, auto make_handler) {
-    const auto start = [make_handler](tenure::Attempt& attempt, FinishCall finish) {
-      make_handler(attempt).Start(std::move(finish));
+    const auto start = [make_handler](tenure::Attempt& attempt, FinishCall finish,
+                                      std::stop_token gone) {
+      make_handler(attempt, std::move(gone)).Start(std::move(finish));
     };
     return tenure::grpc::RunIdempotent(context, coordinator_.idempotency(scope), request, response,
                                        start, {.caller = CustomerOf(*context)});
   }
 
   // A new booking waits briefly, because a waiting set holds up all its seats. A confirmation
-  // outwaits the lease of a replica that has died with them.
-  auto Lock(const Order& order, bool must_be_reserved) const {
+  // outwaits the lease of a replica that has died with them. `gone` fires if the customer leaves.
+  auto Lock(const Order& order, bool must_be_reserved, std::stop_token gone = {}) const {
     std::vector<tenure::LockInSet> names;
     for (const std::string& seat : order.seats) names.push_back({"seats/" + seat});
     return tenure::co::AcquireAll(coordinator_, std::move(names),
                                   {.wait = absl::Seconds(must_be_reserved ? 15 : 1),
+                                   .cancel = std::move(gone),
                                    .reservation = order.id,
                                    .must_be_reserved = must_be_reserved})
         .Via(OnWorker);
   }
 
-  Handler ReserveSeats(Order order) {
+  Handler ReserveSeats(Order order, std::stop_token gone) {
     After("beginning");
-    const auto seats = co_await Lock(order, /*must_be_reserved=*/false);
+    const auto seats = co_await Lock(order, /*must_be_reserved=*/false, std::move(gone));
     if (!seats.ok()) co_return seats.status();
     After("locking");
     Ledger ledger(ledger_);
@@ -156,9 +164,9 @@ class SeatService final : public Seats::CallbackService {
     co_return reserved;
   }
 
-  Handler Buy(Order order) {
+  Handler Buy(Order order, std::stop_token gone) {
     After("beginning");
-    const auto seats = co_await Lock(order, /*must_be_reserved=*/true);
+    const auto seats = co_await Lock(order, /*must_be_reserved=*/true, std::move(gone));
     Ledger ledger(ledger_);
     const auto give_up = [&] {
       return Withdraw(ledger, order) ? absl::NotFoundError("the booking is over")

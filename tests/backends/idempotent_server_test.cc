@@ -138,6 +138,15 @@ class IdempotentServerTest : public ::testing::TestWithParam<const char*> {
     return ::grpc::Status::OK;
   }
 
+  void Book(Attempt& /*attempt*/, FinishCall finish, std::stop_token gone) {
+    coordinator_.mutex("seat").Lock(
+        {.cancel = std::move(gone)},
+        [this, finish = std::move(finish)](const absl::StatusOr<LockGuard>& seat) mutable {
+          runs_ += seat.ok() ? 1 : 0;
+          std::move(finish)(ToGrpcStatus(seat.status()));
+        });
+  }
+
   std::atomic<int> calls_{0};
   std::atomic<int> runs_{0};
   std::function<void(FinishCall)> handler_override_;  // if set, replaces the callback API's handler
@@ -156,6 +165,10 @@ class IdempotentServerTest : public ::testing::TestWithParam<const char*> {
       [this](::grpc::CallbackServerContext* context, const StringValue* request,
              StringValue* response) {
         const IdempotentOptions options = Enter(context);
+        if (request->value() == "books") {
+          return RunIdempotent(context, store_, *request, response,
+                               std::bind_front(&IdempotentServerTest::Book, this), options);
+        }
         return RunIdempotent(
             context, store_, *request, response,
             [=, this](Attempt& /*attempt*/, FinishCall finish) {
@@ -329,6 +342,27 @@ TEST_P(CallbackServerTest, HandlerThatDropsItsFinishCallbackGivesUnknownAndFrees
   EXPECT_EQ(Invoke("dropped").status.error_code(), ::grpc::StatusCode::UNKNOWN);
   ASSERT_OK(store_.Forget("k")) << "the attempt is abandoned";
   EXPECT_EQ(Invoke("a").response, "did a");
+}
+
+TEST_P(CallbackServerTest, HandlersTokenFiresWhenTheClientCancelsButNotWhenTheServiceStops) {
+  const Mutex seat = coordinator_.mutex("seat");
+  LockGuard rival = *seat.Lock();
+  ::grpc::ClientContext context;
+  std::thread gone([&] {
+    EXPECT_EQ(Invoke("books", context).status.error_code(), ::grpc::StatusCode::CANCELLED);
+  });
+  while (seat.Inspect()->waiting == 0) std::this_thread::yield();
+  context.TryCancel();
+  gone.join();
+  while (store_.Get("k")->state != OperationState::kClaimable) std::this_thread::yield();
+  EXPECT_EQ(seat.Inspect()->waiting, 0u);
+
+  std::thread retry([&] { EXPECT_OK(Invoke("books").status); });
+  while (seat.Inspect()->waiting == 0) std::this_thread::yield();
+  service_stops_.request_stop();
+  EXPECT_OK(rival.Unlock());
+  retry.join();
+  EXPECT_EQ(runs_, 1);
 }
 
 TEST_P(CallbackServerTest, FinishCalledAfterHandlerThrewStoresNothing) {

@@ -27,6 +27,7 @@
 #include <grpcpp/support/status.h>
 
 #include <atomic>
+#include <concepts>
 #include <memory>
 #include <optional>
 #include <stop_token>
@@ -132,7 +133,7 @@ bool RunsWithoutThrow(Code code) {
 template <typename Response>
 class IdempotentReactor final : public ::grpc::ServerUnaryReactor {
  public:
-  using Handler = absl::AnyInvocable<void(Attempt&, FinishCall) &&>;
+  using Handler = absl::AnyInvocable<void(Attempt&, FinishCall, std::stop_token) &&>;
 
   IdempotentReactor(::grpc::CallbackServerContext* context, Response* response, Handler handler,
                     IdempotentOptions options)
@@ -182,7 +183,8 @@ class IdempotentReactor final : public ::grpc::ServerUnaryReactor {
 
   void RunHandler() {
     const std::shared_ptr<IdempotentReactor> alive = self_;
-    if (RunsWithoutThrow([this] { std::move(handler_)(attempt_, Finisher(this)); })) return;
+    const auto run = [this] { std::move(handler_)(attempt_, Finisher(this), gone_.get_token()); };
+    if (RunsWithoutThrow(run)) return;
     // The handler threw. Abandon the attempt, unless `finish` has already run. Do not end the RPC
     // here: the handler may have passed `finish` to code that still uses the request and the
     // response. OnResult ends the RPC when `finish` is called or destroyed.
@@ -214,13 +216,18 @@ class IdempotentReactor final : public ::grpc::ServerUnaryReactor {
     attempt_.Abandon(absl::ZeroDuration(), [](const absl::Status&) {});
   }
 
-  void OnCancel() override { cancellation_->Cancel(); }
+  // gRPC calls OnDone only after this has returned.
+  void OnCancel() override {
+    cancellation_->Cancel();
+    gone_.request_stop();
+  }
   void OnDone() override { const std::shared_ptr<IdempotentReactor> last = std::move(self_); }
 
   std::shared_ptr<IdempotentReactor> self_;
   const std::shared_ptr<client_internal::Cancellation> cancellation_ =
       std::make_shared<client_internal::Cancellation>();
-  const std::stop_token cancel_;
+  const std::stop_token cancel_;  // for the wait, which IdempotentOptions::cancel ends too
+  std::stop_source gone_;         // for the handler
   IdempotentCall<::grpc::CallbackServerContext, Response> call_;
   Handler handler_;
   Attempt attempt_;
@@ -228,6 +235,19 @@ class IdempotentReactor final : public ::grpc::ServerUnaryReactor {
   // throws.
   std::atomic<bool> decided_{false};
 };
+
+template <typename Request, typename Response>
+::grpc::ServerUnaryReactor* StartReactor(::grpc::CallbackServerContext* context,
+                                         IdempotencyStore store, const Request& request,
+                                         Response* response,
+                                         typename IdempotentReactor<Response>::Handler handler,
+                                         IdempotentOptions options) {
+  if (options.caller.has_value()) store = store.ForCaller(*options.caller);
+  const auto reactor = std::make_shared<IdempotentReactor<Response>>(
+      context, response, std::move(handler), std::move(options));
+  reactor->Start(reactor, store, Fingerprint(DeterministicBytes(request)));
+  return reactor.get();
+}
 
 }  // namespace internal
 
@@ -261,11 +281,27 @@ template <typename Request, typename Response>
                                           Response* response,
                                           absl::AnyInvocable<void(Attempt&, FinishCall) &&> handler,
                                           IdempotentOptions options = {}) {
-  if (options.caller.has_value()) store = store.ForCaller(*options.caller);
-  const auto reactor = std::make_shared<internal::IdempotentReactor<Response>>(
-      context, response, std::move(handler), std::move(options));
-  reactor->Start(reactor, store, Fingerprint(internal::DeterministicBytes(request)));
-  return reactor.get();
+  auto without_token = [handler = std::move(handler)](Attempt& attempt, FinishCall finish,
+                                                      const std::stop_token& /*gone*/) mutable {
+    std::move(handler)(attempt, std::move(finish));
+  };
+  return internal::StartReactor(context, std::move(store), request, response,
+                                std::move(without_token), std::move(options));
+}
+
+// The same, for `handler(attempt, finish, gone)`. The std::stop_token `gone` fires when the client
+// cancels or disconnects, and at the call's deadline. Pass it to the handler's waits, as
+// LockOptions::cancel. The handler must still call `finish`. CANCELLED is not stored, so a retry
+// runs the handler again.
+template <typename Request, typename Response, typename Handler>
+  requires(
+      !std::invocable<Handler, Attempt&, FinishCall> &&
+      std::invocable<Handler, Attempt&, FinishCall, std::stop_token>)::grpc::ServerUnaryReactor*
+RunIdempotent(::grpc::CallbackServerContext* context, IdempotencyStore store,
+              const Request& request, Response* response, Handler handler,
+              IdempotentOptions options = {}) {
+  return internal::StartReactor(context, std::move(store), request, response, std::move(handler),
+                                std::move(options));
 }
 
 }  // namespace tenure::over_grpc
