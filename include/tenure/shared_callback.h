@@ -33,8 +33,8 @@ class SharedCallback<void(Arguments...)> {
              std::convertible_to<Callable, Target>)
   // NOLINTNEXTLINE(bugprone-forwarding-reference-overload): the constraint excludes copies
   SharedCallback(Callable&& callable) {
-    Target target = std::forward<Callable>(callable);
-    if (target != nullptr) target_ = std::make_shared<Target>(std::move(target));
+    auto target = std::make_shared<Target>(std::forward<Callable>(callable));
+    if (*target != nullptr) target_ = std::move(target);
   }
 
   explicit operator bool() const { return target_ != nullptr; }
