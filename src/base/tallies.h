@@ -29,6 +29,8 @@ inline constexpr double kLeaseLeftBounds[] = {0.05, 0.1, 0.25, 0.4, 0.5, 0.6, 0.
 
 // The values of the label `kind`, in the order of ObjectKind.
 inline constexpr const char* kKindLabels[] = {"lock", "election", "operation"};
+// The histograms of waits have this `kind` for permits. In other metrics, a semaphore is a lock.
+inline constexpr const char* kSemaphoreLabel = "semaphore";
 
 // Any thread may update a counter or a histogram at any time. Only one thread at a time may call
 // the methods of Tallies itself.

@@ -14,7 +14,7 @@ namespace tenure::machine {
 class Meter {
  public:
   // `waited_ns` is 0 if the request did not queue.
-  virtual void OnGranted(ObjectKind kind, std::int64_t waited_ns) = 0;
+  virtual void OnGranted(ObjectKind kind, LockMode mode, std::int64_t waited_ns) = 0;
   virtual void OnEnded(ObjectKind kind, HistoryEvent how, std::int64_t held_ns) = 0;
   // `left_ns` is what was left of the lease when the renewal arrived.
   virtual void OnRenewed(std::int64_t left_ns, std::int64_t ttl_ns) = 0;

@@ -156,6 +156,18 @@ TEST_P(Conformance, L20_EachUnlockGrantsTheLockOnlyToTheOldestWaiter) {
   }
 }
 
+TEST_P(Conformance, InspectShowsTheValueOfAWaiter) {
+  Guard held = one().mutex("a").Lock({.wait = kPatience});
+  ASSERT_OK(held);
+  Awaited<Guard> next;
+  two().mutex("a").Lock({.value = "invoice 43"}, next.Callback());
+  std::vector<LockWaiter> waiters;
+  while (waiters.empty()) waiters = one().mutex("a").Inspect(kPatience).value().waiters;
+  EXPECT_EQ(waiters[0].value, "invoice 43");
+  ASSERT_OK(held->Unlock(kPatience));
+  EXPECT_OK(next.Get());
+}
+
 // Half of the waiters cancel while the holder's session closes. The others are each granted once,
 // in order, and the lock ends up free. Needs a steady leader, because requests that are resent
 // after a fail-over may change their order.

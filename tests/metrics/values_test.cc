@@ -129,6 +129,19 @@ TEST_F(MetricsTest, WaitsAndHoldsAreCountedOnceByTheClusterAndOnceByTheClients) 
   EXPECT_EQ(Get("tenure_client_sessions_opened_total"), 2);
 }
 
+TEST_F(MetricsTest, WaitsForPermitsAreApartFromThoseForLocks) {
+  const Semaphore pool = client_.semaphore("pool", 1);
+  LockGuard permit = pool.Acquire().value();
+  world_.After(absl::Seconds(3), [&] { permit = {}; });
+  ASSERT_OK(pool.Acquire());
+  ASSERT_OK(client_.shared_mutex("a").LockShared());
+  Settle();
+  for (const std::string prefix : {"tenure_", "tenure_client_"}) {
+    EXPECT_EQ(Get(prefix + "wait_seconds_count", {{"kind", "semaphore"}}), 2) << prefix;
+    EXPECT_EQ(Get(prefix + "wait_seconds_count", {{"kind", "lock"}}), 1) << prefix;
+  }
+}
+
 TEST_F(MetricsTest, RenewalsShowHowMuchOfTheLeaseWasLeft) {
   const LockGuard guard = client_.mutex("a").Lock().value();
   world_.RunFor(absl::Seconds(12.5));  // renewals at a third, two thirds and all of the TTL

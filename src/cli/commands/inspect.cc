@@ -120,10 +120,10 @@ std::string ReservationText(const LockDescription& lock) {
 }
 
 std::string WaiterTable(const LockDescription& lock) {
-  std::vector<Row> rows = {{"WAITING", "SESSION", "FOR", "WANTS", "OWNER"}};
+  std::vector<Row> rows = {{"WAITING", "SESSION", "FOR", "WANTS", "OWNER", "VALUE"}};
   for (const LockWaiter& waiter : lock.waiters) {
     rows.push_back({waiter.label, absl::StrCat(waiter.session), Seconds(waiter.waited_ns),
-                    WantedBy(waiter), waiter.owner.empty() ? "-" : waiter.owner});
+                    WantedBy(waiter), waiter.owner.empty() ? "-" : waiter.owner, waiter.value});
   }
   std::string text = absl::StrCat("\n", Table(rows));
   if (lock.waiting > lock.waiters.size()) {

@@ -83,6 +83,7 @@ ClientMetrics::ClientMetrics(std::shared_ptr<MetricSink> sink, std::shared_ptr<B
       loop_(backend_->loop()),
       sink_(std::move(sink)),
       tallies_(sink_, {}),
+      wait_for_permits_(tallies_.NewHistogram(metric::kWait, {{"kind", kSemaphoreLabel}})),
       replayed_(tallies_.NewCounter(metric::kReplayed)),
       sessions_opened_(tallies_.NewCounter(metric::kSessionsOpened)),
       renewals_failed_(tallies_.NewCounter(metric::kRenewalsFailed)),
@@ -130,7 +131,9 @@ void ClientMetrics::OnAnswer(const Operation& asked, const absl::StatusOr<Reply>
   const ReplyResult* const result = answer.ok() ? &answer->result : nullptr;
   if (std::get_if<LockGranted>(result) != nullptr ||
       std::get_if<AttemptStarted>(result) != nullptr) {
-    of_kind.wait->ObserveNs(waited_ns);
+    const auto* const lock = std::get_if<AcquireLock>(&asked);
+    const bool has_permits = lock != nullptr && lock->mode == LockMode::kPermits;
+    (has_permits ? wait_for_permits_ : of_kind.wait)->ObserveNs(waited_ns);
   } else if (std::get_if<OperationDone>(result) != nullptr) {
     replayed_->Add();
   } else if (std::get_if<std::monostate>(result) == nullptr) {

@@ -83,6 +83,7 @@ class ClientMetrics : public std::enable_shared_from_this<ClientMetrics> {
   const std::shared_ptr<MetricSink> sink_;
   Tallies tallies_;  // only the timer and the destructor flush it
   std::array<OfKind, std::size(kKindLabels)> kinds_;
+  Tallies::Histogram* const wait_for_permits_;
   Tallies::Counter* const replayed_;
   Tallies::Counter* const sessions_opened_;
   std::array<Tallies::Counter*, 2> sessions_lost_ = {};  // by Loss

@@ -51,7 +51,8 @@ void CountByEnum(const Counters& counters, Enum value) {
 }  // namespace
 
 ClusterMeter::ClusterMeter(Tallies& tallies)
-    : lease_left_(tallies.NewHistogram(metric::kLeaseLeft)),
+    : wait_for_permits_(tallies.NewHistogram(metric::kWait, {{"kind", kSemaphoreLabel}})),
+      lease_left_(tallies.NewHistogram(metric::kLeaseLeft)),
       commands_(tallies.NewCounter(metric::kCommands)),
       replayed_(tallies.NewCounter(metric::kOperationsReplayed)),
       in_progress_(tallies.NewCounter(metric::kOperationsRefused, {{"reason", "in_progress"}})),
@@ -92,7 +93,8 @@ void ClusterMeter::OnBegin(const Begin& begin, const Reply& reply) {
     in_progress_->Add();
 }
 
-void ClusterMeter::OnGranted(ObjectKind kind, std::int64_t waited_ns) {
+void ClusterMeter::OnGranted(ObjectKind kind, LockMode mode, std::int64_t waited_ns) {
+  if (mode == LockMode::kPermits) return wait_for_permits_->ObserveNs(waited_ns);
   kinds_[std::to_underlying(kind)].wait->ObserveNs(waited_ns);
 }
 

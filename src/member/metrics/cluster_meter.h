@@ -22,7 +22,7 @@ class ClusterMeter final : public machine::Meter {
 
   void OnReply(const Command& command, const Reply& reply);
 
-  void OnGranted(ObjectKind kind, std::int64_t waited_ns) override;
+  void OnGranted(ObjectKind kind, LockMode mode, std::int64_t waited_ns) override;
   void OnEnded(ObjectKind kind, HistoryEvent how, std::int64_t held_ns) override;
   void OnRenewed(std::int64_t left_ns, std::int64_t ttl_ns) override;
   void OnSessionEnded(HistoryEvent how) override;
@@ -41,6 +41,7 @@ class ClusterMeter final : public machine::Meter {
 
   std::array<OfKind, std::size(kKindLabels)> kinds_;
   ByEnd sessions_ended_ = {};
+  Tallies::Histogram* const wait_for_permits_;
   Tallies::Histogram* const lease_left_;
   Tallies::Counter* const commands_;
   // Indexed by ReplyCode.

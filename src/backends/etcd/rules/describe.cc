@@ -121,7 +121,7 @@ LockDescription DescribeLock(const Queue& queue, const Scales& scales, bool whol
   lock.broken = DescribeBreak(queue, scales);
   for (const Claim* waiter : FirstWaiters(queue)) {
     lock.waiters.push_back({SessionOf(*waiter, scales), waiter->label, AgeNs(*waiter, scales),
-                            waiter->mode, waiter->permits, waiter->owner});
+                            waiter->mode, waiter->permits, waiter->owner, waiter->value});
   }
   return lock;
 }
