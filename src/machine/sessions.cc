@@ -16,15 +16,23 @@ namespace {
 constexpr std::size_t kBuriedMax = 1024;
 constexpr std::size_t kBuriedRepliesMax = 16'384;
 
+// True for the locks of a work group other than its partitions.
+bool IsBookkeeping(const Lock& lock) {
+  return lock.kind == ObjectKind::kLock && lock.name.starts_with(kGroupPrefix) &&
+         (lock.name.ends_with(":size") || lock.name.ends_with(":members") ||
+          lock.name.ends_with(":memos"));
+}
+
 // Looks only at the oldest claims, because a session may have 100,000 waits.
 std::vector<HeldName> FirstHolds(const Session& session) {
-  constexpr std::size_t kListedMax = 5;
+  int room = 5;
   int visits = 32;
   std::vector<HeldName> held;
   for (const Claim* const claim : session.claims) {
-    if (held.size() == kListedMax || visits-- == 0) break;
-    if (claim->token != 0)
-      held.push_back({static_cast<HistorySubject>(claim->lock->kind), claim->lock->full_name()});
+    if (room == 0 || visits-- == 0) break;
+    if (claim->token == 0) continue;
+    held.push_back({static_cast<HistorySubject>(claim->lock->kind), claim->lock->full_name()});
+    if (!IsBookkeeping(*claim->lock)) --room;
   }
   return held;
 }

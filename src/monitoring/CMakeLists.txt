@@ -16,7 +16,7 @@ target_include_directories(tenure_monitoring SYSTEM PRIVATE
 # The library contains the files of page/web as strings.
 set(web_files)
 foreach(name IN ITEMS api.js app.js dom.js group_views.js history_reader.js history_view.js icon.svg index.html
-    parts.js place.js state_views.js style.css time.js)
+    parts.js place.js session_views.js state_views.js style.css time.js)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS page/web/${name})
   file(READ page/web/${name} content)
   string(APPEND web_files "{\"${name}\", R\"web_file(${content})web_file\"},\n")

@@ -23,16 +23,21 @@ class Cluster:
     def __init__(self, programs, directory):
         self.programs, self.directory = programs, directory
         self.members, self.clients = {}, []
-        subprocess.run([CERTIFICATES, directory, *NAMES], check=True, stdout=subprocess.DEVNULL)
+        subprocess.run([CERTIFICATES, directory, *NAMES, '--client=viewer'], check=True, stdout=subprocess.DEVNULL)
         self.ca_file, self.token_file = f'{directory}/ca.pem', f'{directory}/token'
         trust = urllib.request.HTTPSHandler(context=ssl.create_default_context(cafile=self.ca_file))
         self._opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), trust)
+        identified = ssl.create_default_context(cafile=self.ca_file)
+        identified.load_cert_chain(f'{directory}/viewer.pem', f'{directory}/viewer.key')
+        self._viewer = urllib.request.build_opener(urllib.request.ProxyHandler({}),
+                                                   urllib.request.HTTPSHandler(context=identified))
         with open(self.token_file, 'w') as file:
             file.write(ADMIN)
         with open(f'{directory}/rules', 'w') as file:
             for token, rule in ((ADMIN, 'use,break,operate *'), (ORDERS_VIEWER, 'observe orders/'),
                                 (GROUP_VIEWER, 'observe groups/orders:'), (TEAM_VIEWER, 'observe groups/team-a/')):
                 file.write(f'token {hashlib.sha256(token.encode()).hexdigest()} {rule}\n')
+            file.write('certificate viewer.tenure.internal observe db/\n')
         for _ in range(10):
             if self._start():
                 return
@@ -75,6 +80,9 @@ class Cluster:
             processes.kill(process)
 
     def get(self, path, member='n1', token=ADMIN):
+        """With no token, it shows the certificate of a viewer who may only see names under db/."""
+        if token is None:
+            return self._viewer.open(self.pages[member] + path, timeout=processes.PATIENCE)
         request = urllib.request.Request(self.pages[member] + path, headers={'Authorization': f'Bearer {token}'})
         return self._opener.open(request, timeout=processes.PATIENCE)
 

@@ -99,7 +99,8 @@ Json Of(const LockHolder& holder) { return holder.session == 0 ? Json() : AllFie
 Json Of(const LockWaiter& waiter) {
   return {{"session", Of(waiter.session)}, {"label", Of(waiter.label)},
           {"owner", Of(waiter.owner)},     {"shared", Of(waiter.mode == LockMode::kShared)},
-          {"permits", Of(waiter.permits)}, {"waited_ms", Milliseconds(waiter.waited_ns)}};
+          {"permits", Of(waiter.permits)}, {"waited_ms", Milliseconds(waiter.waited_ns)},
+          {"value", Of(waiter.value)}};
 }
 
 Json Of(const LockDescription& lock) {
@@ -137,6 +138,13 @@ Json Of(const OperationDescription& operation) {
           {"ends_in_ms", Milliseconds(operation.ends_in_ns)},
           {"waiting", Of(operation.waiting)},
           {"lock", Of(operation.lock)}};
+}
+
+Json Of(const StoredValue& value) {
+  return {{"name", Of(value.name)},
+          {"size", Of(value.bytes.size())},
+          {"revision", Of(value.revision)},
+          {"label", Of(value.label)}};
 }
 
 Json Of(const HistoryRecord& record) {
@@ -257,6 +265,7 @@ std::string ResultJson(const ReplyResult& result) {
     return RowsJson(list->elections, list->more);
   if (const auto* list = std::get_if<OperationList>(&result))
     return RowsJson(list->operations, list->more);
+  if (const auto* list = std::get_if<ValueList>(&result)) return RowsJson(list->values, list->more);
   const auto* const history = std::get_if<HistoryPage>(&result);
   Require(history != nullptr, "the status page gets only answers to its own reads");
   return JsonLine(Of(*history));

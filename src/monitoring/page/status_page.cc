@@ -121,6 +121,10 @@ absl::StatusOr<Operation> ReadAt(absl::string_view path, Parameters& given) {
     return Operation(
         ListAttempts{given.Bytes("after_scope"), given.Bytes("after_key"), given.Limit()});
   }
+  if (path == "/api/values") {
+    return Operation(
+        ReadValues{given.Bytes("prefix"), /*by_prefix=*/true, given.Bytes("after"), given.Limit()});
+  }
   if (path == "/api/history") return Operation(ReadHistory{HistoryQueryOf(given)});
   return absl::NotFoundError("there is no such path: the status page is at /");
 }

@@ -16,13 +16,14 @@ import {group, groups} from './group_views.js';
 import {historyView} from './history_view.js';
 import {empty, failure, marked, muted, notice} from './parts.js';
 import {currentPlace, urlOf} from './place.js';
-import {election, elections, lock, locks, operations, overview, sessions} from './state_views.js';
+import {session, sessions} from './session_views.js';
+import {election, elections, lock, locks, operations, overview, values} from './state_views.js';
 import {clock, dateAndClock, parseTime, zone} from './time.js';
 
 const UPDATE_EVERY_MS = 1000;
-const VIEWS = new Map(Object.entries(
-    {overview, history: historyView, locks, lock, elections, election, sessions, operations, groups, group}));
-const TABS = ['overview', 'history', 'locks', 'elections', 'sessions', 'operations', 'groups'];
+const VIEWS = new Map(Object.entries({overview, history: historyView, locks, lock, elections, election, sessions,
+  session, operations, groups, group, values}));
+const TABS = ['overview', 'history', 'locks', 'elections', 'sessions', 'operations', 'groups', 'values'];
 const ASK_FOR_PREFIX = 'Rules can limit you to some names. Enter a prefix that your rules cover, such as ' +
     'orders/, under “Name begins with”.';
 
@@ -35,6 +36,8 @@ let status;  // the last one that the member gave
 let statusError;
 let statusRead;  // the read that is under way
 let paused = false;
+let isLimited = false;  // the viewer's rules have denied a view
+let lastPrefix;
 
 // ---- The frame around the view
 
@@ -107,6 +110,7 @@ async function update() {
   } catch (error) {
     if (mine === shown && !(error instanceof ReadError)) reportError(error);
     mine.error = error;
+    if (error.denied && mine === shown) onDenial();
     // Old data is better than none, unless the viewer may no longer see it.
     const advice = mine.view.asksForPrefix ? ASK_FOR_PREFIX : mine.view.advice;
     if (!mine.loadedAt || error.denied) content = failure(error, advice);
@@ -123,6 +127,17 @@ function updateIfWatched() {
 }
 
 // ---- Navigation
+
+// A search stays in its own tab, unless the viewer's rules need its prefix. The overview finds that out by itself.
+const placeOfTab = (view) =>
+    ({view, prefix: isLimited || view === 'overview' ? lastPrefix : null});
+
+function onDenial() {
+  if (isLimited) return;
+  isLimited = true;
+  if (lastPrefix && !shown.place.prefix && shown.view.filters)
+    location.replace(urlOf({...shown.place, prefix: lastPrefix}));
+}
 
 // What a viewer types is literal, while a place has the escapes of the JSON.
 const escaped = (typed) => typed.replaceAll('\\', '\\\\');
@@ -141,9 +156,9 @@ async function show() {
   const view = VIEWS.get(place.view)(place);
   const mine = shown = {place, view};
   if (statusError?.denied) statusError = null;
-  // A prefix goes along to the other views, because the viewer's rules may need it.
+  lastPrefix = place.prefix ?? lastPrefix;
   patch(byId('tabs'), TABS.map((tab) => el('a',
-      {'href': urlOf({view: tab, prefix: place.prefix}), 'aria-current': tab === (view.tab ?? place.view) && 'page'},
+      {'href': urlOf(placeOfTab(tab)), 'aria-current': tab === (view.tab ?? place.view) && 'page'},
       tab[0].toUpperCase() + tab.slice(1))));
   patch(byId('title'), view.title);
   const at = Date.parse(place.at);
@@ -185,6 +200,7 @@ form.addEventListener('submit', (event) => {
     return;
   }
   const {view, name} = shown.place;
+  if (!prefix.parentElement.hidden) lastPrefix = undefined;  // an emptied field ends the search
   go({view, name, prefix: prefixOfText(escaped(prefix.value), shown.view.prefixBase), q: escaped(q.value),
     losses: losses.checked && 1, from: from.value, unowned: unowned.checked && 1,
     at: unixMs && new Date(unixMs).toISOString()});
@@ -208,7 +224,7 @@ addEventListener('keydown', (event) => {
   if (typing || event.ctrlKey || event.metaKey || event.altKey) return;
   const tab = /^\d$/.test(event.key) && TABS[event.key - 1];
   const field = event.key === '/' && inputs.find((input) => input.offsetParent);
-  if (tab) go({view: tab, prefix: shown.place.prefix});
+  if (tab) go(placeOfTab(tab));
   if (field) {
     event.preventDefault();
     field.focus();

@@ -1,8 +1,8 @@
 // The history as a time line.
 import {el} from './dom.js';
 import {HistoryReader, hasSuccessor} from './history_reader.js';
-import {PAGE_ROWS, below, cells, count, empty, groupLink, head, link, marked, muted, note, pager, short, whole}
-  from './parts.js';
+import {PAGE_ROWS, below, cells, count, empty, groupLink, head, link, marked, muted, note, pager, short, whole,
+  withDifferences} from './parts.js';
 import {currentPlace} from './place.js';
 import {ago, clock, dateAndClock, day, duration, fraction, zone} from './time.js';
 
@@ -68,10 +68,10 @@ export function timeLine(reader, at) {
     dayRow(record.time_unix_ms),
     el(record.loss && record.name ? 'tr.loss' : 'tr', {'data-key': record.number}, cellsOf(record)),
   ]);
-  return el('table.timeline', head(columns), el('tbody',
+  return withDifferences(el('table.timeline', head(columns), el('tbody',
       recordRows(reader.newer),
       at && [dayRow(at), across('asked', 'asked', `${clock(at)}, the time that you asked for`)],
-      recordRows(reader.older)));
+      recordRows(reader.older))));
 }
 
 // Says what the history lacks, so that nobody takes a missing record for a missing event. `ofGroup`: the view has

@@ -4,7 +4,9 @@ import {currentPlace, urlOf} from './place.js';
 
 export const PAGE_ROWS = 50;
 export const GROUP_PREFIX = 'groups/';
-const SHORT_CHARACTERS = 80;
+// The characters that a cut text keeps.
+const KEPT_AT_ENDS = 40;
+const KEPT_AT_DIFFERENCE = 12;
 
 export const count = (number) => number.toLocaleString('en');
 export function size(bytes) {
@@ -18,7 +20,7 @@ export const note = (...content) => el('p.note', content);
 export const empty = (...content) => el('p.empty', content);
 export const section = (heading, ...content) =>
     el('section', {'data-key': heading}, el('h2', {tabindex: -1}, heading), content);
-export const sessionLink = ({session}) => link({view: 'sessions', after: session - 1}, whole(String(session)));
+export const sessionLink = ({session}) => link({view: 'session', id: session}, whole(String(session)));
 
 // The JSON writes a backslash as \\ and an unprintable byte as \xNN (api.js). Each becomes one character here.
 const charactersOf = (text) => text.match(/\\x[0-9a-f]{2}|\\\\|[^]/gu) ?? [];
@@ -28,12 +30,47 @@ const shown = (characters) => characters.join('').split(/(\\x[0-9a-f]{2}|\\\\)/)
 // Shows a text that a user chose. <bdi> keeps right-to-left letters from moving the text around them.
 export const whole = (text) => el('bdi', shown([text]));
 
+// The characters of each element that short() has cut.
+const uncut = new WeakMap();
+
+// The beginning and the end of `characters`, and between them the part from `from` to `to`.
+function cut(characters, from = 0, to = 0) {
+  const parts = [];
+  let end = 0;
+  for (const [first, last] of [[0, KEPT_AT_ENDS], [from, to], [characters.length - KEPT_AT_ENDS, characters.length]]) {
+    parts.push(first > end && muted('…'), shown(characters.slice(Math.max(first, end), Math.max(last, end))));
+    end = Math.max(last, end);
+  }
+  return el('bdi', parts);
+}
+
 // Like whole(), without the middle of a long text.
 export function short(text) {
   const characters = charactersOf(text);
-  if (characters.length <= SHORT_CHARACTERS) return whole(text);
-  const half = SHORT_CHARACTERS / 2;
-  return el('bdi', shown(characters.slice(0, half)), muted('…'), shown(characters.slice(-half)));
+  if (characters.length <= 2 * KEPT_AT_ENDS) return whole(text);
+  const element = cut(characters);
+  uncut.set(element, characters);
+  return element;
+}
+
+// How many characters all `texts` have in common at their beginning.
+function commonLength([first, ...others]) {
+  const differs = first.findIndex((character, i) => others.some((other) => other[i] !== character));
+  return differs < 0 ? first.length : differs;
+}
+
+// Where different texts in `parent` were cut to the same, shows also the part in which they differ. Returns `parent`.
+export function withDifferences(parent) {
+  const elements = [...parent.querySelectorAll('bdi')].filter((each) => uncut.has(each));
+  for (const alike of Map.groupBy(elements, (each) => each.textContent).values()) {
+    const texts = alike.map((each) => uncut.get(each));
+    const before = commonLength(texts);
+    if (texts.every((text) => text.length === before)) continue;
+    const after = commonLength(texts.map((text) => text.slice(before).reverse()));
+    alike.forEach((each, i) => each.replaceWith(
+        cut(texts[i], before - KEPT_AT_DIFFERENCE, texts[i].length - after + KEPT_AT_DIFFERENCE)));
+  }
+  return parent;
 }
 
 // The name of the work group that `lock` belongs to, if any.
@@ -81,7 +118,7 @@ export const cells = (columns, row) =>
 
 export function table(columns, rows, keyOf, classOf) {
   const tr = (row) => el('tr', {'data-key': String(keyOf(row)), 'class': classOf?.(row)}, cells(columns, row));
-  return el('table', head(columns), el('tbody', rows.map(tr)));
+  return withDifferences(el('table', head(columns), el('tbody', rows.map(tr))));
 }
 
 // `steps` has a label and a place for each link. A step without a place is shown as unavailable.

@@ -2,7 +2,7 @@
 import {read} from './api.js';
 import {el} from './dom.js';
 import {HistoryReader} from './history_reader.js';
-import {gaps, nameOf, timeLine} from './history_view.js';
+import {gaps, timeLine} from './history_view.js';
 import {GROUP_PREFIX, PAGE_ROWS, below, count, empty, facts, failure, groupLink, groupOf, link, marked, muted, note,
   pager, section, sessionLink, short, size, table, whole} from './parts.js';
 import {urlOf} from './place.js';
@@ -11,10 +11,11 @@ import {ago, duration} from './time.js';
 const LATEST_LOSSES = 5;
 const RECORDS_OF_NAME = 20;
 const READS_PER_PAGE = 20;
-const NEEDS_ALL_NAMES = 'This list has the clients of all names, so it needs a rule with the prefix *.';
+const COUNTED_LOCKS_MAX = 500;
+export const NEEDS_ALL_NAMES = 'This list has the clients of all names, so it needs a rule with the prefix *.';
 
-const unlessZero = (number) => number > 0 && count(number);
-const seconds = (ms) => ms < 1000 ? '<\u00a01\u00a0s' : duration(ms);
+export const unlessZero = (number) => number > 0 && count(number);
+export const seconds = (ms) => ms < 1000 ? '<\u00a01\u00a0s' : duration(ms);
 const client = ({label, owner}) => [short(label), owner && below('owner ', short(owner))];
 
 // ---- Overview
@@ -35,7 +36,7 @@ function limitsOf({limits}) {
   const amount = (name, number) => name.endsWith('_bytes') ? size(number) : count(number);
   const counted = limits.filter(({used}) => used !== null);
   return counted.length > 0 && section('Limits', table([
-    ['Limit', 'title', ({name}) => name],
+    ['Limit', 'title', ({name}) => [name, name === 'locks' && below('with elections, and the locks of work groups')]],
     ['In use', 'number', ({name, used}) => amount(name, used)],
     ['At most', 'number', ({name, limit}) => limit === null ? muted('none') : amount(name, limit)],
     ['Share', 'number', ({used, limit}) => limit !== null && share(used, limit)],
@@ -45,13 +46,14 @@ function limitsOf({limits}) {
 function membersOf(status) {
   const leads = status.leader === status.answered_by;
   const isSelf = ({name}) => name === status.answered_by;
-  const isKnown = (member) => member.role !== 'unknown';
+  // A follower knows the voters, and which of them leads.
+  const roleOf = ({role}) => role !== 'unknown' ? role : status.leader ? 'follower' : unknown();
   const isCounted = (member) => isSelf(member) || (leads && (member.reachable || member.applied > 0));
   const unknown = () => muted('unknown');
   const lag = (behind) => behind > 0 ? `${count(behind)} ${behind === 1 ? 'entry' : 'entries'}` : 'none';
   return [table([
     ['Member', 'title', (member) => [el('strong', member.name), isSelf(member) && muted(' serves this page')]],
-    ['Role', 'text', (member) => isKnown(member) ? member.role : unknown()],
+    ['Role', 'text', roleOf],
     ['Reachable', 'text', (member) => member.reachable ? marked('good', 'yes') : marked('bad', 'no')],
     ['Address', 'text', (member) => whole(member.address)],
     ...status.voters_wanted ? [['Place', 'text', (member) => member.place || unknown()]] : [],
@@ -64,11 +66,29 @@ function membersOf(status) {
         status.leader && `Open the page of ${status.leader} to see it.`)];
 }
 
+// Returns a function that counts the rows of the list of locks. If the list is long or denied, it gives the status's
+// count, which has more locks.
+function lockCounter() {
+  let isDenied = false;
+  return async ({locks: all}) => {
+    if (all === 0) return count(0);
+    try {
+      const list = !isDenied && await readLocks({limit: COUNTED_LOCKS_MAX});
+      if (list && !list.more) return count(list.rows.length);
+    } catch (error) {
+      if (!error.denied) throw error;
+      isDenied = true;
+    }
+    return [count(all), below('with those of work groups')];
+  };
+}
+
 // A prefix from another view narrows the losses only if the viewer's rules need that.
 export function overview(place) {
   const readerOf = (prefix) => new HistoryReader({prefix, only_losses: 1}, {}, LATEST_LOSSES);
   let reader = readerOf();
   let prefix, denial;
+  const countLocks = lockCounter();
   const losses = async (isWanted) => {
     try {
       if (!denial) await reader.load(isWanted);
@@ -94,17 +114,16 @@ export function overview(place) {
       const status = await freshStatus;
       const isBlank = status.commit === 0;
       const known = (number) => isBlank ? muted('not known yet') : count(number);
+      const lockCount = isBlank ? known() : await countLocks(status);
       const present = () => [
         facts([['Leader', status.leader || marked('bad', 'none')], ['Term', count(status.term)],
           ['Committed entries', known(status.commit)], ['Sessions', known(status.sessions)],
-          ['Locks', known(status.locks)], ['Version', status.version],
+          ['Locks', lockCount], ['Version', status.version],
           ['Cluster', status.cluster ? whole(status.cluster) : muted('not known yet')],
           ['Volunteers', status.voters_wanted && count(status.volunteers)],
           ['Began without data', status.data_since_unix_ms && ago(status.data_since_unix_ms)],
           ['Restored', status.restored_unix_ms && ago(status.restored_unix_ms)],
           ['Recovered', status.recovered_unix_ms && ago(status.recovered_unix_ms)]]),
-        status.locks > 0 &&
-            note('The list of locks leaves out those of work groups, and those that are only observed.'),
         section('Members', membersOf(status))];
       if (isBlank) return [present(), empty('This member knows nothing yet. It gets the state from a leader.')];
       preview([present(), section('Latest losses', empty('Searching…')), limitsOf(status)]);
@@ -139,24 +158,6 @@ export function listView(place, {title, columns, cursorOf, nothing, readRows, ..
     },
   };
 }
-
-export const sessions = (place) => listView(place, {
-  title: 'Sessions',
-  advice: NEEDS_ALL_NAMES,
-  nothing: 'No session is open.',
-  cursorOf: ({session}) => ({after: session}),
-  columns: [
-    ['Client', 'title', ({label}) => link({view: 'history', q: label}, short(label || '(no label)'))],
-    ['Session', 'id', ({session}) => whole(String(session))],
-    ['Holds', 'text', ({locks, held}) => [held.map((each) => el('div', nameOf(each))),
-      locks > held.length && muted(held.length > 0 && 'and ', count(locks - held.length), held.length > 0 && ' more')]],
-    ['Waits for', 'number', ({waits}) => unlessZero(waits)],
-    ['TTL', 'number', ({ttl_ms: ttl}) => duration(ttl)],
-    // A healthy client renews long before a third is left.
-    ['Lease left', 'number', ({ttl_ms: ttl, expires_in_ms: left}) =>
-      left < ttl / 3 ? marked('warn', seconds(left)) : seconds(left)],
-  ],
-});
 
 function stateOf({holder, shares, permits, total, held_back_ms: heldBack, reserved}) {
   if (reserved) return ['reserved by ', short(reserved.label), ` for ${seconds(reserved.left_ms)}`];
@@ -229,6 +230,20 @@ export const operations = (place) => listView(place, {
     ['Deadline in', 'number', ({holder, ends_in_ms: left}) =>
       holder && (left === null ? muted('none') : left === 0 ? marked('warn', 'overdue') : seconds(left))],
     ['Waiters', 'number', ({waiting}) => unlessZero(waiting)],
+  ],
+});
+
+export const values = (place) => listView(place, {
+  title: 'Shared values',
+  filters: ['prefix'],
+  asksForPrefix: true,
+  nothing: ['No value is stored', place.prefix && [' under ', short(place.prefix)], '.'],
+  cursorOf: ({name}) => ({after: name}),
+  columns: [
+    ['Name', 'title', ({name}) => short(name)],
+    ['Written by', 'text', ({label}) => short(label)],
+    ['Revision', 'id', ({revision}) => whole(String(revision))],
+    ['Size', 'number', (value) => size(value.size)],
   ],
 });
 

@@ -100,7 +100,7 @@ def setUpModule():
 
 
 def proxy_with_path(token):
-    """Starts a reverse proxy that serves n1's page under /tenure/, and adds the token."""
+    """Starts a reverse proxy that serves n1's page under /tenure/, and adds the token or the certificate."""
     class Handler(http.server.BaseHTTPRequestHandler):
         def do_GET(self):
             if not self.path.startswith('/tenure/'):
@@ -183,7 +183,7 @@ class StatusPageTest(unittest.TestCase):
         self.open(f'#history?q={KILLED[:-1]}')
         self.assertEqual(sum(KILLED in ''.join(row) for row in self.rows()), 1)
 
-    def test_overview_of_a_replica_shows_the_places_of_the_voters_and_counts_the_volunteers(self):
+    def test_page_of_a_replica_shows_its_voters_and_has_one_count_of_locks_beside_a_group(self):
         secret = Path(self.enterContext(tempfile.TemporaryDirectory())) / 'secret'
         secret.write_text(secrets.token_hex(32))
         port, http_port = processes.free_ports(2)
@@ -198,6 +198,58 @@ class StatusPageTest(unittest.TestCase):
         viewer.open(f'http://127.0.0.1:{http_port}/')
         viewer.until_text('[data-key=Members] td', 'west')
         self.assertEqual(dict(zip(viewer.texts('dt'), viewer.texts('dd'), strict=True))['Volunteers'], '0')
+
+        for words in ('lock', 'printer'), ('work', 'mail', '--partitions=6'):
+            client = processes.start([f'{PROGRAMS}/tenure', *words, '--', 'sleep', '600'], env=variables,
+                                     stdin=subprocess.DEVNULL)
+            self.addCleanup(client.wait)
+            self.addCleanup(client.terminate)
+        self.assertTrue(viewer.follow('Groups'))
+        viewer.until(lambda: self.rows(viewer=viewer) == [['mail', '6', '1', '0']], 'the group')
+        self.assertTrue(viewer.follow('Locks'))
+        viewer.until(lambda: viewer.texts('td.title') == ['printer'], 'the lock')
+        self.assertTrue(viewer.follow('Overview'))
+        self.assertEqual(viewer.texts('dl [data-key=Locks] dd'), ['1'])
+        self.assertEqual(viewer.faults, [])
+
+    def test_value_is_shown_with_its_size_and_revision_but_without_its_bytes(self):
+        cluster.tenure('value', 'set', 'db/paused', 'secret')
+        cluster.tenure('value', 'set', 'other', '')
+        await_applied()
+        self.open('')
+        self.assertTrue(tab.follow('Values'))
+        listed = cluster.read('values')
+        self.assertEqual([(row[0], *row[2:]) for row in self.rows()],
+                         [('db/paused', str(listed['rows'][0]['revision']), '6\xa0B'),
+                          ('other', str(listed['rows'][1]['revision']), '0\xa0B')])
+        self.assertNotIn('secret', json.dumps(listed))
+
+    def test_viewer_with_a_certificate_sees_what_its_rule_allows_and_keeps_its_prefix_across_tabs(self):
+        cluster.hold('db:1', ['db/vacuum'])
+        await_applied()
+        proxy = proxy_with_path(None)
+        self.addCleanup(proxy.server_close)
+        self.addCleanup(proxy.shutdown)
+        with contextlib.closing(Tab(browser)) as viewer:
+            viewer.open(f'http://127.0.0.1:{proxy.server_port}/tenure/#locks?prefix=db/')
+            self.assertEqual(viewer.texts('td.title'), ['db/vacuum'])
+            self.assertTrue(viewer.follow('Values'))
+            viewer.until(lambda: viewer.texts('td.title') == ['db/paused'], 'the value')
+            self.assertTrue(viewer.follow('Overview'))
+            self.assertIn('with those of work groups', viewer.texts('dl [data-key=Locks] dd')[0])
+            self.assertEqual(viewer.faults, [])
+        with self.assertRaisesRegex(urllib.error.HTTPError, '403'):
+            cluster.get('api/values', token=None)
+        tab.call('Page.bringToFront')
+
+    def test_long_names_that_differ_in_the_middle_show_their_difference(self):
+        names = [f'alike/{"a" * 100}/{middle}/{"z" * 100}' for middle in ('customer-17', 'customer-18', 'customer-180')]
+        cluster.hold('alike:1', names)
+        await_applied()
+        self.open('#locks?prefix=alike/')
+        for shown, name in zip(tab.texts('td.title'), names, strict=True):
+            self.assertIn(f'/{name.split("/")[2]}/', shown)
+            self.assertLess(len(shown), 120)
 
     def test_reservation_is_shown_without_its_id(self):
         cluster.tenure('lock', 'reserved/1', '--reservation=secret', '--reserve-for=1h', '--value=row 7', '--', 'true')
@@ -404,12 +456,33 @@ class StatusPageTest(unittest.TestCase):
             self.assertRegex(tab.texts('tr.loss td.name')[0], r'^groups/orders:\d')
             self.assertNotRegex(''.join(tab.texts('td.name')), ':(members|memos|size)')
 
-    def test_search_in_groups_hides_no_loss_from_the_overview(self):
+    def test_session_of_a_worker_shows_its_partitions(self):
+        cluster.join('mailer:1', ['mail'], 3)
+        processes.until(lambda: cluster.read('group', name='mail')['unowned'] == 0, lambda: 'the owners')
+        self.open('#sessions')
+        holds, = (row[2] for row in self.rows() if row[0] == 'mailer:1')
+        self.assertCountEqual(holds.split('\n'), ['member of group mail', 'partition 0', 'partition 1', 'partition 2'])
+
+    def test_search_in_groups_hides_nothing_in_other_views(self):
         self.open('#groups')
-        tab.navigate(lambda: tab.press('/', *'big', 'Enter'))
+        tab.navigate(lambda: tab.press('/', *'mail', 'Enter'))
+        self.assertTrue(tab.follow('Elections'))
+        self.assertEqual(tab.texts('td.title'), ['scheduler'])
         self.assertTrue(tab.follow('Overview'))
         self.assertIn('groups/orders:', tab.texts('tr.loss td.name')[0])
-        self.assertIn('leaves out those of work groups', tab.texts('.note')[0])
+
+    def test_link_to_a_holders_session_shows_that_session_and_then_its_end(self):
+        holder = cluster.hold('ending:1', ['ending'], ttl_seconds=2)
+        cluster.hold('later:0', ['later'])
+        await_applied()
+        self.open('#lock?name=ending')
+        self.assertTrue(tab.follow(str(cluster.read('lock', name='ending')['holder']['session'])))
+        self.assertEqual([(row[0], row[2]) for row in self.rows()], [('ending:1', 'ending')])
+        processes.kill(holder)
+        tab.until_text('.empty', 'This session has ended')
+        self.assertEqual(self.rows(), [])
+        self.assertTrue(tab.follow('Search the history of ending:1'))
+        self.assertEqual(tab.texts('tr.loss td.name'), ['ending'])
 
     def test_list_of_locks_leaves_out_those_of_groups(self):
         cluster.hold('after-groups:1', ['guard'])
@@ -511,7 +584,7 @@ class StatusPageTest(unittest.TestCase):
 
     def test_each_view_fits_a_phone_and_has_contrast_in_dark_and_light(self):
         for place in ('overview', 'history?at=2020-01-01T00:00:00Z', 'locks', 'elections', 'operations', 'sessions',
-                      f'lock?name={BULK[0]}', 'election?name=scheduler', 'groups', 'group?name=team-a/small'):
+                      f'lock?name={BULK[0]}', 'election?name=scheduler', 'groups', 'group?name=team-a/small', 'values'):
             self.open(f'#{place}')
             for size, scheme in (PHONE, 'dark'), (DESKTOP, 'light'):
                 with self.subTest(place=place[:30], scheme=scheme):
@@ -589,6 +662,7 @@ class StatusPageTest(unittest.TestCase):
         self.open('', leader)
         self.assertNotIn('unknown', tab.texts('table')[0])
         self.open('', follower)
+        self.assertCountEqual([row[1] for row in self.rows('Members')], ['leader', 'follower', 'follower'])
         self.assertIn(f'Only the leader knows the lag of the other members. Open the page of {leader}',
                       tab.texts('#view')[0])
         self.assertEqual(tab.texts('#freshness'), ['Live'])
