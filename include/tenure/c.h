@@ -200,6 +200,9 @@ typedef struct tenure_open_options {
   // How long before an unrenewed lease ends the stop signal of a leadership fires; 5 s. At most a
   // quarter of the TTL counts. With 0, the signal fires when the lease ends.
   int64_t grace_ms;
+  // A call that takes longer is logged as a warning, to `log` or else to standard error; 1 s. With
+  // TENURE_FOREVER, none is.
+  int64_t slow_call_ms;
 } tenure_open_options;
 void tenure_open_options_init(tenure_open_options* options, size_t size);
 

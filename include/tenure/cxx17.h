@@ -508,6 +508,7 @@ struct OpenOptions {
   Duration ttl = std::chrono::seconds(10);
   std::string label = {};
   Duration grace = std::chrono::seconds(5);
+  Duration slow_call = std::chrono::seconds(1);
 };
 
 struct ReplicaOptions {
@@ -777,6 +778,7 @@ inline Result<Coordinator> Open(std::string_view uri, const OpenOptions& options
   given.ttl_ms = options.ttl.ms();
   given.label = internal::Slice(options.label);
   given.grace_ms = options.grace.ms();
+  given.slow_call_ms = options.slow_call.ms();
   tenure_coordinator* made = nullptr;
   Status status = internal::Call(tenure_open, internal::Slice(uri), &given, &made);
   if (!status.ok()) return status;

@@ -46,6 +46,7 @@
 #include "tenure/semaphore.h"
 #include "tenure/session.h"
 #include "tenure/shared_value.h"
+#include "tenure/tracer.h"
 
 namespace tenure {
 

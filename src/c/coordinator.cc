@@ -23,8 +23,10 @@ namespace {
 static_assert(TENURE_LOG_ERROR == std::to_underlying(LogRecord::Level::kError));
 
 tenure_open_options OpenDefaults() {
-  const SessionOptions defaults;
-  return {.ttl_ms = MillisecondsOf(defaults.ttl), .grace_ms = MillisecondsOf(defaults.grace)};
+  const CoordinatorOptions defaults;
+  return {.ttl_ms = MillisecondsOf(defaults.session.ttl),
+          .grace_ms = MillisecondsOf(defaults.session.grace),
+          .slow_call_ms = MillisecondsOf(defaults.slow_call)};
 }
 tenure_replica_options ReplicaDefaults() { return {.read_environment = true}; }
 
@@ -47,7 +49,8 @@ CoordinatorOptions OptionsFrom(Arguments& arguments, const tenure_open_options* 
   return {.session = {.ttl = DurationOf(given.ttl_ms),
                       .label = std::string(arguments.Text(given.label, "label")),
                       .grace = DurationOf(given.grace_ms)},
-          .log_record = given.log == nullptr ? nullptr : SinkOf(given, log)};
+          .log_record = given.log == nullptr ? nullptr : SinkOf(given, log),
+          .slow_call = DurationOf(given.slow_call_ms)};
 }
 
 absl::Status ApplySettings(const tenure_replica_options& given, ReplicaOptions& options) {

@@ -211,6 +211,9 @@ std::vector<Setting> ReplicaSettings(ReplicaOptions& options) {
        .field = DurationField(options.client.coordinator.session.grace, absl::ZeroDuration()),
        .help = "How long before that lease ends a leader or a job is told to stop. At most a "
                "quarter of the lease counts"},
+      {.name = "slow-call",
+       .field = DurationField(options.client.coordinator.slow_call, absl::ZeroDuration()),
+       .help = "Log each call that takes longer. With inf, none is logged"},
       {.name = "session-file",
        .field = PathField(options.session_file, "FILE"),
        .help = "Where the replica records its sessions, so that its restart can end them"},

@@ -34,6 +34,9 @@
 
 namespace tenure::groups_internal {
 
+// Keeps the session's calls out of the log of slow calls. It is defined in work_group.cc.
+void ExpectLastingCalls(const Session& session);
+
 // While its result lives, this passes each lasting reason why the cluster grants nothing to
 // `report`.
 using WatchWaits = std::function<std::shared_ptr<void>(std::function<void(std::string)> report)>;

@@ -124,6 +124,7 @@ TEST(Environment, EachVariableSetsItsOwnOption) {
                       {"TENURE_LAST_RETRY", "16s"},
                       {"TENURE_SESSION_TTL", "17s"},
                       {"TENURE_SESSION_GRACE", "0s"},
+                      {"TENURE_SLOW_CALL", "inf"},
                       {"TENURE_CLUSTER_ID", "i"},
                       {"TENURE_BEARER_TOKEN_FILE", "b"}},
                      options),
@@ -136,6 +137,7 @@ TEST(Environment, EachVariableSetsItsOwnOption) {
                            member.permissions, client.cluster_id, client.bearer_token_file},
                           " "),
             "a memory: l:1 d c k ca r m p i b");
+  EXPECT_EQ(client.coordinator.slow_call, absl::InfiniteDuration());
   const std::uint64_t numbers[] = {member.priority,
                                    member.limits.keys,
                                    member.limits.value_bytes,

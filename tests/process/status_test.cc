@@ -147,7 +147,7 @@ TEST_F(StatusTest, InspectShowsHolderWaiterAndSessionsOfLock) {
       {"lock", "a", "--value=invoice 42", "--", "sh", "-c", "echo $TENURE_FENCING_TOKEN; cat"},
       cluster.endpoints(), {.input_stays_open = true});
   ASSERT_TRUE(holder.AwaitOut("\n"));
-  Process waiter = Tenure({"lock", "a", "--", "true"}, cluster.endpoints());
+  Process waiter = Tenure({"lock", "a", "--value=invoice 43", "--", "true"}, cluster.endpoints());
   ASSERT_TRUE(Eventually([&] { return cluster.Lock("a")["waiting"] == 1; }));
 
   const nlohmann::json lock = cluster.Lock("a");
@@ -159,6 +159,7 @@ TEST_F(StatusTest, InspectShowsHolderWaiterAndSessionsOfLock) {
   EXPECT_TRUE(lock["holder"]["session"].is_number_unsigned());
   EXPECT_TRUE(lock["holder"]["held_seconds"].is_number());
   ASSERT_EQ(lock["waiters"].size(), 1);
+  EXPECT_EQ(lock["waiters"][0]["value"], "invoice 43");
   EXPECT_THAT(lock["waiters"][0]["label"].get<std::string>(),
               HasSubstr(absl::StrCat(waiter.pid())));
 
@@ -173,11 +174,15 @@ TEST_F(StatusTest, InspectShowsHolderWaiterAndSessionsOfLock) {
   EXPECT_EQ(cluster.Status()["sessions"], 2);
   EXPECT_EQ(cluster.Status()["locks"], 1);
   EXPECT_THAT(RunTenure({"inspect", "lock", "a"}, cluster.endpoints()).out,
-              HasSubstr("invoice 42"));
+              ::testing::AllOf(HasSubstr("invoice 42"), HasSubstr("invoice 43")));
 
+  // Cron would mail a line about a slow call.
+  ASSERT_TRUE(Eventually([&] { return cluster.Lock("a")["waiters"][0]["waited_seconds"] > 1; }));
   holder.CloseInput();
   EXPECT_EQ(holder.Wait().status, 0);
-  EXPECT_EQ(waiter.Wait().status, 0);
+  const auto waited = waiter.Wait();
+  EXPECT_EQ(waited.status, 0);
+  EXPECT_EQ(waited.err, "");
   EXPECT_EQ(cluster.Lock("a")["held"], false);
 }
 

@@ -65,6 +65,7 @@ absl::StatusOr<Coordinator> ConnectTo(const std::string& endpoints, CoordinatorO
   ConnectOptions client = StoredConnectOptions();
   client.coordinator = std::move(options);
   client.coordinator.log_record = WriteWarning;
+  client.coordinator.slow_call = absl::InfiniteDuration();  // cron would mail the line
   if (SchemeOf(endpoints) != nullptr || config::NameOfReplicas(endpoints).has_value())
     return OpenUri(endpoints, std::move(client));
   return tenure::ConnectTo({absl::StrSplit(endpoints, ','), std::move(client)});

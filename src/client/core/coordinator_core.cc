@@ -1,6 +1,7 @@
 #include "client/core/coordinator_core.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -35,6 +36,7 @@ CoordinatorCore::CoordinatorCore(std::shared_ptr<Backend> backend, CoordinatorOp
       metrics_(options_.metrics == nullptr
                    ? nullptr
                    : MakeForThisProcess<ClientMetrics>(options_.metrics, backend_)),
+      watch_(MakeForThisProcess<CallWatch>(backend_, group_, options_.tracer, options_.slow_call)),
       random_(Seed(options_.seed)) {}
 
 CoordinatorCore::CoordinatorCore(const CoordinatorCore& shared, CoordinatorOptions options)
@@ -43,6 +45,7 @@ CoordinatorCore::CoordinatorCore(const CoordinatorCore& shared, CoordinatorOptio
       group_(shared.group_),
       options_(std::move(options)),
       metrics_(shared.metrics_),
+      watch_(shared.watch_),
       random_(Seed(options_.seed)) {}
 
 std::shared_ptr<CoordinatorCore> CoordinatorCore::WithTtl(absl::Duration ttl) {
@@ -73,7 +76,7 @@ SessionPtr CoordinatorCore::NewSession(SessionOptions options) {
   if (const double drift = options_.session.clock_drift_max;
       drift > SessionOptions().clock_drift_max)
     options.clock_drift_max = std::max(options.clock_drift_max, drift);
-  auto session = MakeForThisProcess<SessionCore>(backend_, callbacks_, group_, metrics_,
+  auto session = MakeForThisProcess<SessionCore>(backend_, callbacks_, group_, metrics_, watch_,
                                                  std::move(options), NewKey());
   group_->Add(session);
   // The in-process backend `memory:` needs no WaitWatch, because it has no outages.
@@ -82,13 +85,18 @@ SessionPtr CoordinatorCore::NewSession(SessionOptions options) {
   return session;
 }
 
-SessionPtr CoordinatorCore::UsableSession() const {
+SessionPtr CoordinatorCore::UsableSession(Instant& now) const {
   SessionPtr session;
   {
     const ScopedLock lock(mutex_);
     session = implicit_;
   }
-  if (session != nullptr && !session->Valid()) session = nullptr;
+  const std::optional<Instant> valid_at = session == nullptr ? std::nullopt : session->ValidAt();
+  if (valid_at.has_value()) {
+    now = *valid_at;
+  } else {
+    session = nullptr;
+  }
   return session;
 }
 

@@ -15,6 +15,7 @@
 #include "base/threads/scoped_lock.h"
 #include "client/session/session_core.h"
 #include "client/session/session_group.h"
+#include "client/tracing/call_watch.h"
 #include "client/waiting/stop_hook.h"
 #include "tenure/backend.h"
 #include "tenure/coordinator.h"
@@ -40,13 +41,15 @@ class CoordinatorCore : public std::enable_shared_from_this<CoordinatorCore> {
   bool InForkedChild() const { return group_->InForkedChild(); }
   const std::shared_ptr<SessionGroup>& sessions() const { return group_; }
   const std::shared_ptr<ClientMetrics>& metrics() const { return metrics_; }  // may be null
+  CallWatch& watch() const { return *watch_; }
 
   // Returns a coordinator with an implicit session of its own, whose TTL is `ttl`. It shares
   // everything else with this one.
   std::shared_ptr<CoordinatorCore> WithTtl(absl::Duration ttl);
 
-  // Returns the implicit session if it is open and valid, and null otherwise.
-  SessionPtr UsableSession() const;
+  // Returns the implicit session if it is open and valid, and null otherwise. With a session, it
+  // also stores the present time in `now`.
+  SessionPtr UsableSession(Instant& now) const;
   // Passes the implicit session to `done`, and opens it first if necessary. Concurrent callers
   // share one Opening, which continues while any of them waits. A caller gets kUnavailable after
   // its `limit`, or kCancelled when its `cancel` is stopped.
@@ -88,6 +91,7 @@ class CoordinatorCore : public std::enable_shared_from_this<CoordinatorCore> {
   const std::shared_ptr<SessionGroup> group_;
   const CoordinatorOptions options_;
   const std::shared_ptr<ClientMetrics> metrics_;
+  const std::shared_ptr<CallWatch> watch_;
 
   mutable AdaptiveMutex mutex_;
   std::mt19937_64 random_ ABSL_GUARDED_BY(mutex_);

@@ -21,6 +21,8 @@
 #include "client/session/call.h"
 #include "client/session/grant.h"
 #include "client/session/session_core.h"
+#include "client/tracing/call_record.h"
+#include "client/tracing/call_watch.h"
 #include "client/waiting/blocking.h"
 #include "client/waiting/blocking_caller.h"
 #include "tenure/backend.h"
@@ -38,6 +40,7 @@ struct DeliverGrant {
   }
   void operator()(const SessionPtr& session, const Call& call,
                   const absl::StatusOr<Reply>& answer) {
+    if (call.record != nullptr) call.record->EndBefore(done);
     absl::Status why_not = WhyNotGranted(call, answer);
     if (!why_not.ok()) return std::move(done)(std::move(why_not));
     if constexpr (std::is_constructible_v<Guard, std::unique_ptr<Grant>>) {
@@ -55,13 +58,16 @@ class HandleCore {
   HandleCore() = default;
   HandleCore(absl::string_view name, SessionPtr session)
       : name_(name), session_(std::move(session)) {}
-  HandleCore(absl::string_view name, std::shared_ptr<CoordinatorCore> coordinator)
-      : name_(name), coordinator_(std::move(coordinator)) {}
+  HandleCore(absl::string_view name, std::shared_ptr<CoordinatorCore> coordinator,
+             bool has_lasting_calls = false)
+      : name_(name), coordinator_(std::move(coordinator)), has_lasting_calls_(has_lasting_calls) {}
 
   // Returns `core`. If that is null (an empty handle), returns a core that refuses every call.
   static const std::shared_ptr<HandleCore>& Of(const std::shared_ptr<HandleCore>& core);
 
   const std::string& name() const { return name_; }
+  // True if its waits are meant to last, and so stay out of the log of slow calls.
+  bool has_lasting_calls() const { return has_lasting_calls_; }
   // Null for an empty handle.
   const SessionGroup* group() const {
     if (session_ != nullptr) return session_->group();
@@ -113,7 +119,8 @@ class HandleCore {
   bool HasOwnSession() const { return session_ != nullptr; }
   // The session that a call would use now. Null if it would have to open one.
   SessionPtr SessionIfOpen() const {
-    return session_ != nullptr ? session_ : coordinator_->UsableSession();
+    Instant now;
+    return session_ != nullptr ? session_ : coordinator_->UsableSession(now);
   }
   // Returns a handle of the same name, with a separate implicit session whose TTL is `ttl`.
   // Requires that HasOwnSession() is false.
@@ -128,6 +135,15 @@ class HandleCore {
 
   // Starts the call. Opens the implicit session if necessary, within the call's timeout.
   void Start(const CallPtr& call, std::stop_token cancel = {}) const;
+
+  // Traces a read without a session from now until `done` runs, and logs it if it is slow.
+  template <typename Done>
+  void WatchRead(const Operation& read, Done& done) const {
+    CallWatch& watch = session_ != nullptr ? session_->watch() : coordinator_->watch();
+    if (!watch.traces() && backend().inline_backend() != nullptr) return;  // it answers at once
+    if (const auto record = watch.Begin(read, Place::kWay, has_lasting_calls_))
+      record->EndBefore(done);
+  }
 
   WaitOrigin NewOrigin(std::stop_token cancel) const { return {coordinator_, std::move(cancel)}; }
 
@@ -148,6 +164,7 @@ class HandleCore {
   const std::string name_;
   const SessionPtr session_;
   const std::shared_ptr<CoordinatorCore> coordinator_;
+  const bool has_lasting_calls_ = false;
 };
 
 // Logs once if a callback makes a blocking call on the in-process backend `memory:`. That backend
@@ -210,10 +227,14 @@ void Read(const HandleCore& core, Operation operation, absl::Duration timeout,
     return core.callbacks().Refuse(std::move(done), TooManyReadsStatus());
   Read(core.backend(), *core.group(), std::move(operation), timeout, std::move(done));
 }
+// For a read that is a whole call of the application.
 template <typename T>
-void Read(const std::shared_ptr<HandleCore>& core, Operation operation, absl::Duration timeout,
-          absl::AnyInvocable<void(absl::StatusOr<T>) &&> done) {
-  Read(*HandleCore::Of(core), std::move(operation), timeout, std::move(done));
+void Query(const std::shared_ptr<HandleCore>& core, Operation operation, absl::Duration timeout,
+           absl::AnyInvocable<void(absl::StatusOr<T>) &&> done) {
+  const HandleCore& handle = *HandleCore::Of(core);
+  if (handle.Refuses(done)) return;
+  handle.WatchRead(operation, done);
+  Read(handle, std::move(operation), timeout, std::move(done));
 }
 
 }  // namespace tenure::client_internal

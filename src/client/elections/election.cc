@@ -261,7 +261,7 @@ absl::StatusOr<ElectionDescription> Election::Describe(DurationArg timeout) cons
 void Election::Describe(
     DurationArg timeout,
     absl::AnyInvocable<void(absl::StatusOr<ElectionDescription>) &&> done) const {
-  client_internal::Read(core_, GetElection{name(), 0}, timeout, std::move(done));
+  client_internal::Query(core_, GetElection{name(), 0}, timeout, std::move(done));
 }
 
 Observer Election::Observe(Revision after) const {

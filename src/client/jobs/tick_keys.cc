@@ -7,13 +7,15 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "client/core/handle_core.h"
 #include "client/waiting/blocking.h"
 
 namespace tenure::client_internal {
 
 TickKeys::TickKeys(const Coordinator& coordinator, absl::string_view job)
     : prefix_(absl::StrCat(job, "@")),
-      store_(coordinator.idempotency(absl::StrCat(job, ":ticks"))) {}
+      store_(std::make_shared<HandleCore>(absl::StrCat(job, ":ticks"), CoreOf(coordinator),
+                                          /*has_lasting_calls=*/true)) {}
 
 // The keys sort by time, also with fractions of a second, because "+" sorts before "." and digits.
 std::string TickKeys::KeyOf(absl::Time due) const {

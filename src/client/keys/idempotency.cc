@@ -354,6 +354,11 @@ namespace {
 
 using BegunDone = absl::AnyInvocable<void(absl::StatusOr<Begun>) &&>;
 
+absl::Status StatusOfBegun(const absl::StatusOr<Begun>& begun) {
+  if (!begun.ok() || begun->state != Begun::State::kInProgress) return begun.status();
+  return absl::AbortedError(client_internal::DescribeAttempt(begun->progress));
+}
+
 // Converts the answer to a Begin or an AwaitOperation into a Begun, and passes that to `done`.
 struct DeliverBegun {
   BegunDone done;
@@ -361,6 +366,7 @@ struct DeliverBegun {
 
   bool AsksAgain(const client_internal::SessionPtr& session, const client_internal::Call& call,
                  const absl::Status& why) {
+    if (call.record != nullptr) call.record->EndBefore(done, StatusOfBegun);
     const auto* const begin = std::get_if<Begin>(&call.operation());
     if (session != nullptr && begin != nullptr && IsTransientConflict(why)) {
       if (call.sequence() == 0) {
@@ -387,7 +393,7 @@ struct DeliverBegun {
     const absl::Duration left = call.is_try() ? absl::ZeroDuration() : call.TimeUntilDeadline(now);
     const client_internal::WaitOrigin from = origin;
     auto on_turn = [self = std::move(*this), begin = std::get<Begin>(call.operation()),
-                    wait = call.timeout, now, left, &loop = session->loop(),
+                    record = call.record, wait = call.timeout, now, left, &loop = session->loop(),
                     weak = std::weak_ptr(session)](absl::StatusOr<LockGuard> turn) mutable {
       const client_internal::SessionPtr own = weak.lock();
       const bool is_try = wait == absl::ZeroDuration();
@@ -400,13 +406,15 @@ struct DeliverBegun {
       if (is_try) *turn = LockGuard();
       const client_internal::WaitOrigin again_from = self.origin;
       const auto again = client_internal::NewCall(std::move(begin), wait, std::move(self));
+      again->record = std::move(record);
       again->time_left = left - spent;
       again_from.Start(again, own);
     };
-    from.Start(client_internal::NewCall(
-                   AcquireLock{.name = std::get<Begin>(call.operation()).lock}, left,
-                   client_internal::DeliverGrant<LockGuard>{std::move(on_turn), from}),
-               session);
+    const client_internal::CallPtr lock = client_internal::NewCall(
+        AcquireLock{.name = std::get<Begin>(call.operation()).lock}, left,
+        client_internal::DeliverGrant<LockGuard>{std::move(on_turn), from});
+    lock->Follow(call);
+    from.Start(lock, session);
   }
 
   // Reads the key once more after a Begin with BeginOptions::lock has timed out, because a Begin
@@ -449,6 +457,7 @@ struct DeliverBegun {
 
   void operator()(const client_internal::SessionPtr& session, const client_internal::Call& call,
                   absl::StatusOr<Reply>& answer) {
+    if (call.record != nullptr) call.record->EndBefore(done, StatusOfBegun);
     if (!answer.ok()) return std::move(done)(answer.status());
     Begun begun;
     if (auto* started = std::get_if<AttemptStarted>(&answer->result)) {
@@ -472,6 +481,7 @@ struct DeliverBegun {
       const client_internal::CallPtr again =
           client_internal::NewCall(Operation(call.operation()), call.timeout, std::move(*this));
       if (session->metrics() != nullptr) again->Measure(session->metrics());
+      again->Follow(call);
       again->rank = client_internal::Rank::kFetch;
       again->time_left = call.TimeUntilDeadline(session->loop().Now());
       return session->Start(again, cancel);
@@ -488,6 +498,7 @@ void Ask(const std::shared_ptr<HandleCore>& core, Operation asked, absl::Duratio
       std::move(asked), wait,
       DeliverBegun{std::move(done), HandleCore::Of(core)->NewOrigin(cancel)});
   call->SetCaller(client_internal::BlockingCaller::Take());
+  call->is_meant_to_last = HandleCore::Of(core)->has_lasting_calls();
   HandleCore::Of(core)->Start(call, std::move(cancel));
 }
 
@@ -675,7 +686,7 @@ absl::StatusOr<OperationDescription> IdempotencyStore::Get(TextArg key, Duration
 void IdempotencyStore::Get(
     TextArg key, DurationArg timeout,
     absl::AnyInvocable<void(absl::StatusOr<OperationDescription>) &&> done) const {
-  client_internal::Read(core_, GetOperation{scope(), std::string(key)}, timeout, std::move(done));
+  client_internal::Query(core_, GetOperation{scope(), std::string(key)}, timeout, std::move(done));
 }
 
 absl::Status IdempotencyStore::Forget(TextArg key, DurationArg timeout) const {
@@ -694,8 +705,8 @@ absl::StatusOr<OperationList> IdempotencyStore::List(TextArg after, std::uint32_
 }
 void IdempotencyStore::List(TextArg after, std::uint32_t limit, DurationArg timeout,
                             absl::AnyInvocable<void(absl::StatusOr<OperationList>) &&> done) const {
-  client_internal::Read(core_, ListOperations{scope(), std::string(after), limit}, timeout,
-                        std::move(done));
+  client_internal::Query(core_, ListOperations{scope(), std::string(after), limit}, timeout,
+                         std::move(done));
 }
 
 IdempotencyStore IdempotencyStore::ForCaller(TextArg caller) const {

@@ -7,14 +7,16 @@
 #include "client/errors/describe.h"
 #include "client/metrics/client_metrics.h"
 #include "client/session/session_core.h"
+#include "client/tracing/call_record.h"
 
 namespace tenure::client_internal {
 
 CallPtr NewChange(Operation&& operation, absl::Duration timeout, StatusDone&& done,
                   Call::Outcome&& outcome) {
   const bool has_caller = done != nullptr;
-  auto notify = [done = std::move(done)](const SessionPtr& /*session*/, const Call& /*call*/,
+  auto notify = [done = std::move(done)](const SessionPtr& /*session*/, const Call& call,
                                          const absl::StatusOr<Reply>& answer) mutable {
+    if (call.record != nullptr) call.record->EndBefore(done);
     std::move(done)(answer.status());
   };
   return std::make_shared<CallWith<decltype(notify)>>(std::move(notify), std::move(operation),
@@ -42,6 +44,7 @@ Call::Keeps Call::KeepsFor(const Operation& operation, bool has_caller) {
 }
 
 void Call::Continue(const Call& earlier, Instant now) {
+  Follow(earlier);
   time_left = earlier.TimeUntilDeadline(now);
   hold_limit = earlier.hold_limit;
   thread = earlier.thread;
@@ -78,8 +81,10 @@ void Call::Attach(const SessionPtr& session) {
         if constexpr (requires { one.wait_ns; }) one.wait_ns = wait_ns;
       },
       command.operation);
+  if (started == Instant() && (!is_endless || session->times_calls()))
+    started = session->loop().Now();
   if (is_endless) return;
-  deadline = session->loop().Now() + (is_try() ? session->PlusRoundTrips(kTryTimeout) : time_left);
+  deadline = started + (is_try() ? session->PlusRoundTrips(kTryTimeout) : time_left);
 }
 
 void Call::AnswerCaller(const SessionPtr& session, absl::StatusOr<Reply>& answer) {
@@ -90,6 +95,7 @@ void Call::AnswerCaller(const SessionPtr& session, absl::StatusOr<Reply>& answer
       answer = RefusalStatus(operation(), *answer);
     }
   }
+  if (record != nullptr && is_wait) record->OnWaitAnswered(TokenOf(answer));
   if (!answer.ok() && is_attached_ && AsksAgain(session, answer.status())) return;
   const auto metrics = is_wait ? metrics_.lock() : nullptr;
   if (metrics != nullptr && !metrics->InForkedChild()) {

@@ -44,6 +44,13 @@ bool AsksForDelay(const Operation& operation) {
   return false;
 }
 
+Revision TokenOf(const absl::StatusOr<Reply>& answer) {
+  if (!answer.ok()) return 0;
+  if (const auto* lock = std::get_if<LockGranted>(&answer->result)) return lock->token;
+  const auto* attempt = std::get_if<AttemptStarted>(&answer->result);
+  return attempt == nullptr ? 0 : attempt->token;
+}
+
 CallState::CallState(Operation&& asked, absl::Duration wait, bool has_caller)
     : command{.operation = std::move(asked)},
       timeout(std::max(wait, absl::ZeroDuration())),

@@ -25,6 +25,8 @@ bool IsWait(const Operation& operation);
 bool ReadsOutcome(const Operation& operation);
 // True for a request with a lock_delay.
 bool AsksForDelay(const Operation& operation);
+// The token of a granted lock or a started attempt. 0 for any other answer.
+Revision TokenOf(const absl::StatusOr<Reply>& answer);
 
 // How long a "try", such as TryLock(), waits for the cluster's answer. An open session adds twice
 // its round-trip time to this and to kCancelTimeout (SessionCore::PlusRoundTrips).

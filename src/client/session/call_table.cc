@@ -32,14 +32,6 @@ bool IsQueuedReply(const CallState& call, const Reply& reply) {
          (std::holds_alternative<AttemptInProgress>(reply.result) && !call.is_try());
 }
 
-// The token of a granted lock or a started attempt. 0 for any other answer.
-Revision TokenOf(const absl::StatusOr<Reply>& answer) {
-  if (!answer.ok()) return 0;
-  if (const auto* lock = std::get_if<LockGranted>(&answer->result)) return lock->token;
-  const auto* attempt = std::get_if<AttemptStarted>(&answer->result);
-  return attempt == nullptr ? 0 : attempt->token;
-}
-
 void AnswerCaller(Call& call, CallAnswer answer, CallActions& actions) {
   Require(call.caller != Caller::kAnswered, "a caller is answered once");
   Require(actions.answered == nullptr, "an event answers at most one caller");

@@ -36,8 +36,10 @@ void SessionCore::SetTimer(const CallPtr& call, CallActions::Timer timer) {
     case CallActions::Timer::kShared:
       return WatchDeadline(call->deadline);
     case CallActions::Timer::kInBacklog:
+      NoteStage(*call);
       return WatchInBacklog(call, call->unsent_since + kBacklogScanEveryMin);
     case CallActions::Timer::kOwn:
+      NoteStage(*call);
       return SetOwnTimer(call);
     case CallActions::Timer::kUndo:
       return WatchUndo(call, {.at = loop().Now() + PlusRoundTrips(kCancelSilenceMax) / 2,

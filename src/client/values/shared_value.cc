@@ -33,6 +33,7 @@ void StartWrite(const HandleCore& core, WriteValue write, WriteOptions options, 
                     const client_internal::SessionPtr& /*session*/,
                     const client_internal::Call& call,
                     const absl::StatusOr<Reply>& answer) mutable {
+    if (call.record != nullptr) call.record->EndBefore(done);
     // The implicit session's loss says nothing about `if_held`, and a retry gets a new session.
     if (reopens && IsOwnershipLost(answer.status()) && call.SessionIsOver())
       return std::move(done)(absl::UnavailableError(answer.status().message()));
@@ -87,9 +88,10 @@ void SharedValue::Get(DurationArg timeout,
     std::move(done)(std::move(found->values.front()));
   };
   Operation read = ReadValues{name()};
+  core_->WatchRead(read, on_list);
   if (const auto session = core_->SessionIfOpen(); session != nullptr && session->IsBlocked(read))
     return ReadAfterWrite(*session, std::move(read), timeout, std::move(on_list));
-  client_internal::Read(core_, std::move(read), timeout, std::move(on_list));
+  client_internal::Read(*core_, std::move(read), timeout, std::move(on_list));
 }
 
 absl::StatusOr<Revision> SharedValue::Set(TextArg bytes, WriteOptions options) const {

@@ -48,7 +48,7 @@ Notify = CFUNCTYPE(None, c_void_p, c_void_p)
 
 class OpenOptions(Structure):
     _fields_ = [("size", c_size_t), ("ttl_ms", c_int64), ("label", Slice), ("log", Log), ("context", c_void_p),
-                ("grace_ms", c_int64)]
+                ("grace_ms", c_int64), ("slow_call_ms", c_int64)]
 
 
 class ReplicaOptions(Structure):

@@ -285,7 +285,8 @@ class Coordinator:
             return self._handle
 
 
-def open(uri: Text, *, ttl: Duration = 10, label: Text = "", grace: Duration = 5) -> Coordinator:
+def open(uri: Text, *, ttl: Duration = 10, label: Text = "", grace: Duration = 5,
+         slow_call: Duration | None = 1) -> Coordinator:
     """Opens "tenure://host:7400,...?secret_file=FILE" or "memory:". Returns at once, without waiting for a cluster.
 
     In a child of fork(), a tenure:// coordinator connects anew at its first use. The parent keeps what it holds.
@@ -295,10 +296,11 @@ def open(uri: Text, *, ttl: Duration = 10, label: Text = "", grace: Duration = 5
         and 60 seconds.
     label: Names this process to people who inspect a lock. By default "host:pid".
     grace: How long before an unrenewed lease ends a leader is told to stop. At most a quarter of the TTL counts.
+    slow_call: A call that takes longer is logged as a warning. None turns that off.
     """
     address = _c.slice_of(uri)
     options = _c.options(_c.OpenOptions, ttl_ms=_c.milliseconds(ttl), label=_c.slice_of(label), log=SINK,
-                         grace_ms=_c.milliseconds(grace))
+                         grace_ms=_c.milliseconds(grace), slow_call_ms=_c.milliseconds(slow_call))
 
     def connect() -> _c.Handle:
         return _c.make(lib.tenure_coordinator_free, lib.tenure_open, address, ctypes.byref(options))

@@ -12,8 +12,10 @@ namespace tenure::client_internal {
 
 inline Session OpenWithWindow(tenure::testing::World& world,
                               const std::shared_ptr<Backend>& backend, std::size_t window) {
+  const auto group = std::make_shared<SessionGroup>();
+  const auto watch = std::make_shared<CallWatch>(backend, group, nullptr, absl::InfiniteDuration());
   const auto core = std::make_shared<SessionCore>(
-      backend, std::make_shared<CallbackRunner>(backend), std::make_shared<SessionGroup>(), nullptr,
+      backend, std::make_shared<CallbackRunner>(backend), group, nullptr, watch,
       SessionOptions{.ttl = absl::Minutes(1), .label = "small"}, InstanceKey{1, window}, window);
   Captured<absl::StatusOr<SessionPtr>> opened;
   core->Open(opened.Callback());
