@@ -23,6 +23,13 @@ if(TARGET tenure::prometheus AND TARGET prometheus-cpp::pull)
   tenure_program(monitored SOURCES monitoring/monitored.cc DEPS tenure::all tenure::prometheus prometheus-cpp::pull)
 endif()
 
+find_package(opentelemetry-cpp CONFIG QUIET COMPONENTS sdk exporters_ostream
+  HINTS ${PROJECT_SOURCE_DIR}/build/tools/opentelemetry)  # from tests/setup.sh
+if(opentelemetry-cpp_FOUND)
+  tenure_program(traced SOURCES monitoring/traced.cc
+    DEPS tenure::all opentelemetry-cpp::trace opentelemetry-cpp::ostream_span_exporter)
+endif()
+
 find_path(TENURE_HIREDIS_HEADERS hiredis/hiredis.h)
 find_library(TENURE_HIREDIS hiredis)
 if(TENURE_HIREDIS_HEADERS AND TENURE_HIREDIS)

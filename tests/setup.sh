@@ -9,8 +9,8 @@
 #             Redis, for the test of the event consumer; etcd, for the tests of the backend over it;
 #             Python's tools, gunicorn, Go, libc++ and BoringSSL, for the tests of the C library; Spin, for the models;
 #             Debian's own compilers and CMake, which the C++ API must refuse
-#     tools   Kubernetes' servers, Compose, Conan, actionlint, an old libcurl and a current Abseil, which Debian lacks. micromamba installs them from
-#             conda-forge into build/tools. Also the etcd of Debian's suite forky, which is only unpacked there
+#     tools   Kubernetes' servers, Compose, Conan, actionlint, OpenTelemetry, an old libcurl and a current Abseil, which Debian lacks.
+#             micromamba installs them from conda-forge into build/tools. Also the etcd of Debian's suite forky, which is only unpacked there
 #     postgres  PostgreSQL and its clients for C++. `ci` includes it
 #     site    MkDocs and Doxygen, which build the site of the manual. `ci` includes it
 #     bench   Redis, etcd, ZooKeeper and PostgreSQL, which the benchmarks measure against. If micromamba is there, also
@@ -71,6 +71,9 @@ if [ -n "$tools" ]; then
   [ -x "$tools/compose/bin/docker-compose" ] || from_conda_forge "$tools/compose" docker-compose
   [ -e "$tools/old_curl/lib/libcurl.so.4" ] || from_conda_forge "$tools/old_curl" libcurl=7.81
   [ -e "$tools/abseil/include/absl" ] || from_conda_forge "$tools/abseil" libabseil
+  # Only its exporters for the network need the other libraries, which would clash with Debian's.
+  [ -e "$tools/opentelemetry/lib/libopentelemetry_trace.so" ] ||
+    from_conda_forge "$tools/opentelemetry" --no-deps libopentelemetry-cpp libopentelemetry-cpp-headers
 fi
 if [ -n "$redis" ] && [ ! -x "$redis/bin/redis-server" ] && command -v micromamba >/dev/null; then
   from_conda_forge "$redis" redis-server

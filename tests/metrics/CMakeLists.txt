@@ -1,3 +1,13 @@
+# examples/monitoring/traced.cc, with OpenTelemetry's library.
+if(TARGET examples_test)
+  set(traced)
+  if(TARGET traced_program)
+    set(traced traced_program)
+  endif()
+  tenure_script_test(metrics_scripts.traced COMMAND python3 -B traced_test.py ${PROJECT_BINARY_DIR}/bin
+    DEPS tenure_program ${traced} PROCESS SLOW)
+endif()
+
 if(NOT TENURE_BUILD_PROMETHEUS)
   message(STATUS "No prometheus-cpp (prometheus-cpp-dev): the metrics are not tested")
   return()
