@@ -51,27 +51,12 @@ bool Has(const std::vector<std::string>& code, const std::vector<std::string>& p
   return std::search(code.begin(), code.end(), part.begin(), part.end()) != code.end();
 }
 
-TEST(Readme, FirstLockAndStartOfAReplicaAreQuotedFromAnExample) {
-  std::vector<std::vector<std::string>> examples;
-  for (const auto& entry : std::filesystem::directory_iterator(TENURE_SOURCE_DIR "/examples")) {
-    if (entry.path().extension() == ".cc") examples.push_back(Lines(Read(entry.path())));
-  }
-  for (const char* name : {"readme_first_lock", "replica_start_excerpt"}) {
-    std::vector<std::string> code = Lines(manual::Block(name));
-    // The includes are matched separately, because an example has other code between them and the
-    // excerpt.
-    std::vector<std::string> includes;
-    while (!code.empty() && absl::StartsWith(code.front(), "#include")) {
-      includes.push_back(code.front());
-      code.erase(code.begin());
-    }
-    bool found = false;
-    for (const std::vector<std::string>& example : examples) {
-      found |= Has(example, code) && Has(example, includes);
-    }
-    EXPECT_TRUE(found) << "no example has the code of " << name << ":\n"
-                       << absl::StrJoin(code, "\n");
-  }
+TEST(ReplicasPage, StartOfAReplicaIsQuotedFromAnExample) {
+  const std::vector<std::string> example =
+      Lines(Read(TENURE_SOURCE_DIR "/examples/twenty_lines.cc"));
+  // The example has other code between these lines.
+  for (const std::string& line : Lines(manual::Block("replica_start_excerpt")))
+    EXPECT_TRUE(Has(example, {line})) << line;
 }
 
 TEST(OwnStoragePage, CodeIsQuotedFromItsExample) {

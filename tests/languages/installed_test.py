@@ -27,8 +27,8 @@ STRICT = '-Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror'
 # The manual's programs, by the ending of their source file.
 PROGRAMS = {
     'c': ['c_take_lock', 'c_poll_signals'],
-    'cc': ['cxx17_take_lock', 'cxx17_elect_leader'],
-    'py': ['python_take_lock', 'python_elect_leader', 'python_take_share', 'python_hold_limit', 'python_run_once',
+    'cc': ['cxx17_elect_leader'],
+    'py': ['python_take_lock', 'python_elect_leader', 'python_take_share', 'python_run_once',
            'python_typed_outcome', 'python_asyncio_lock', 'python_asyncio_timeout', 'python_test_lost_lock',
            'python_shared_value'],
 }

@@ -67,20 +67,30 @@ bool ExplainsItself(const HelpOption& option) {
          (option.description.ends_with("s name") || option.description.ends_with("s key"));
 }
 
-// A nested subcommand is an item of a list, and its arguments are items below that.
-std::string ItemOfNested(const HelpTopic& nested, const std::set<std::string>& left_out) {
+// A nested subcommand is an item of a list, and its arguments are items below that. An
+// argument that is in `described` only has its name.
+std::string ItemOfNested(const HelpTopic& nested, const std::set<std::string>& left_out,
+                         std::set<std::string>& described) {
   EXPECT_TRUE(nested.footer.empty() && nested.subcommands.empty()) << nested.name;
   std::string usage = nested.name;
   std::string arguments;
+  std::vector<std::string> repeated;
   for (const HelpOption& option : nested.options) {
     const std::string name = NameOfOption(option);
     if (left_out.contains(name)) continue;
     if (!option.positional.empty()) usage += option.required ? " " + name : " [" + name + "]";
     if (ExplainsItself(option)) continue;
     EXPECT_EQ(option.default_value, "") << name;
-    absl::StrAppend(&arguments, "    - ", CodeOf(UsageOf(option)), ": ",
-                    MarkdownOf(option.description), "\n");
+    const std::string item =
+        absl::StrCat("    - ", CodeOf(UsageOf(option)), ": ", MarkdownOf(option.description), "\n");
+    if (described.insert(item).second) {
+      arguments += item;
+    } else {
+      repeated.push_back(CodeOf(name));
+    }
   }
+  if (!repeated.empty())
+    absl::StrAppend(&arguments, "    - ", absl::StrJoin(repeated, ", "), ": as above\n");
   return absl::StrCat("- ", CodeOf(usage), ": ", MarkdownOf(nested.description), "\n", arguments);
 }
 
@@ -99,7 +109,9 @@ std::string SectionOfTopic(const HelpTopic& topic, const std::set<std::string>& 
   std::string text =
       absl::StrCat("\n## tenure ", topic.name, "\n", ParagraphsOf(topic.description));
   if (!topic.subcommands.empty()) text += "\n";
-  for (const HelpTopic& nested : topic.subcommands) text += ItemOfNested(nested, left_out);
+  std::set<std::string> described;
+  for (const HelpTopic& nested : topic.subcommands)
+    text += ItemOfNested(nested, left_out, described);
   if (!rows.empty()) absl::StrAppend(&text, TableHead({"Argument", "Default", "Meaning"}), rows);
   if (!shared.empty())
     text += WrappedParagraph("[Common flags](#common-flags): " + absl::StrJoin(shared, ", "));
@@ -114,11 +126,19 @@ TEST(FlagsReferenceTest, PageHasEachSubcommandAndFlag) {
   std::set<std::string> common = {"--help"};
   std::string text =
       "\n## Flags of the connection\n" + TableHead({"Argument", "Default", "Meaning"});
+  std::vector<std::string> of_settings;
   for (const HelpOption& option : status->options) {
-    if (option.variable.empty() && NameOfOption(option) != "--endpoints") continue;
-    common.insert(NameOfOption(option));
-    text += RowOfOption(option);
+    const std::string name = NameOfOption(option);
+    if (option.variable.empty() && name != "--endpoints") continue;
+    common.insert(name);
+    if (name == "--endpoints") {
+      text += RowOfOption(option);
+    } else {
+      of_settings.push_back(CodeOf(name));
+    }
   }
+  text += WrappedParagraph("These are [settings](configuration.md#settings-of-tls) too: " +
+                           absl::StrJoin(of_settings, ", "));
 
   // configuration.md has the settings of `serve`.
   std::set<std::string> settings = {"--help"};
