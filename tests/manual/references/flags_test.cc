@@ -137,7 +137,7 @@ TEST(FlagsReferenceTest, PageHasEachSubcommandAndFlag) {
       of_settings.push_back(CodeOf(name));
     }
   }
-  text += WrappedParagraph("These are [settings](configuration.md#settings-of-tls) too: " +
+  text += WrappedParagraph("These are [settings](configuration.md) too: " +
                            absl::StrJoin(of_settings, ", "));
 
   // configuration.md has the settings of `serve`.
