@@ -599,6 +599,8 @@ constexpr const char* kElsewhere[] = {
     "SharedMutex::TryLockSharedFor(wait)", "Semaphore::TryAcquireFor(wait)",
     // In kept_locks_test.cc
     "KeptLocksOptions::keep",
+    // In tracing/slow_calls_test.cc
+    "CoordinatorOptions::slow_call",
     // In session/grace_test.cc
     "SessionOptions::grace",
     // Only passed on to Election::Describe
@@ -619,8 +621,9 @@ constexpr const char* kElsewhere[] = {
     "TransportContractOptions::timeout", "BackendContractOptions::timeout",
     // Only passed on to Abseil
     "DurationArg::operator/(dividend)", "DurationArg::operator/(divisor)",
-    // Building blocks that the rows above use, and one output field
-    "DurationArg::DurationArg(duration)", "Instant::operator+(d)", "StoredOutcome::expires_in"};
+    // Building blocks that the rows above use, and output fields
+    "DurationArg::DurationArg(duration)", "Instant::operator+(d)", "StoredOutcome::expires_in",
+    "CallEnd::in_client", "CallEnd::on_the_way", "CallEnd::in_queue"};
 
 TEST(DurationListTest, EveryDurationInThePublicHeadersIsListedInTheEdgeValueTests) {
   std::set<std::string> rows(std::begin(kElsewhere), std::end(kElsewhere));

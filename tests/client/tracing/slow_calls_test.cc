@@ -82,9 +82,16 @@ TEST_F(SlowCallsTest, ThresholdDecides) {
   Connect(net_, {.slow_call = absl::Milliseconds(100)});
   WaitForLock(absl::Milliseconds(110));
   EXPECT_THAT(TakeLines(), ElementsAre(Has("lock", "a", "0.110")));
-  Connect(net_, {.slow_call = absl::InfiniteDuration()});
-  WaitForLock(absl::Minutes(5));
-  EXPECT_THAT(TakeLines(), IsEmpty());
+  for (const absl::Duration low : {-absl::InfiniteDuration(), absl::ZeroDuration()}) {
+    Connect(net_, {.slow_call = low});
+    WaitForLock(absl::Milliseconds(1));
+    EXPECT_THAT(TakeLines(), ElementsAre(Has("lock", "a", "0.001")));
+  }
+  for (const absl::Duration high : {absl::Hours(1'000'000'000), absl::InfiniteDuration()}) {
+    Connect(net_, {.slow_call = high});
+    WaitForLock(absl::Minutes(5));
+    EXPECT_THAT(TakeLines(), IsEmpty());
+  }
 }
 
 TEST_F(SlowCallsTest, FailedWaitHasItsCode) {

@@ -67,7 +67,7 @@ class TroublesTest : public ::testing::Test {
                            std::shared_ptr<Loop>(std::shared_ptr<void>(), &machine.loop()),
                            testing::VirtualLinks(world_, machine),
                            {.endpoints = {"n1:1", "n2:1", "n3:1"}, .linger = absl::ZeroDuration()}),
-                       {.log_record = note});
+                       {.log_record = note, .slow_call = absl::InfiniteDuration()});
   }
 
   std::vector<std::string> client_events_;  // the values of each line's fields
