@@ -19,9 +19,10 @@ struct CallBegin {
   // For locks: lock, lock_shared, acquire_permits, acquire_all, unlock, downgrade, reserve, break,
   // inspect. For elections: campaign, proclaim, resign, hand_over, get_election. For keys: begin,
   // wait, checkpoint, extend, complete, fail, abandon, forget, get_key. For values: get_value,
-  // list_values, set_value, erase_value. A later release may add kinds.
+  // list_values, set_value, erase_value. Execute is a begin, and then a complete, fail or abandon.
   absl::string_view kind;
-  // Any bytes. A key is "scope/key", and a set of locks has its first three names.
+  // Any bytes. A key is "scope/key", with the scope() of IdempotencyStore::ForCaller if it has a
+  // caller. A set of locks has its first three names.
   absl::string_view name;
 };
 

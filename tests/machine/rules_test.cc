@@ -99,18 +99,18 @@ Traces OutcomeOf(int seed) {
 // Only the hash of reads, the last in each row, may change without one.
 TEST(RulesTest, RandomLogsMatchRecordedHashes) {
   const std::map<int, Traces> expected = {
-      {0, {0x66d3a00b353f4f3d, 0x68a0af8cd519b06c, 0x20306fbba1ce6f9c, 0x116f3f5f3d0e9b5}},
-      {1, {0x65e2a3a9998f08c7, 0x3e874a67ff0ac227, 0xeafa3f640e4d3d99, 0xcf827983329cc777}},
-      {2, {0xf62f18dad250b45, 0xa188d8d0ce1c8b0d, 0xb4ece41b3ba61435, 0xfd4f058d46631825}},
-      {3, {0x3701c5d87bc44262, 0x69ae36f7aaf17cd4, 0x6f680bc5c2ab10b8, 0x9b6b6ba4d9e80239}},
-      {4, {0x5a19c07497c47339, 0x7a9dd8b1ee044704, 0x61adb40245a72edc, 0xf34555bddecf195e}},
-      {5, {0x925017a41f711254, 0x8709d46934bafa6c, 0x462fcebf73c36bb8, 0x5619a606efb33894}},
-      {6, {0x9fffbafbd3915977, 0x779678299d1e62bf, 0x7f27673e63eac296, 0xbd910e85c50ebc5e}},
-      {7, {0xfaafe12226d90aa, 0x786b721653700523, 0xc0adfbe7ade22f88, 0x940d1a08bc8e8d73}},
-      {8, {0xe3e6fdd629e458e, 0x46fc665d10e08f55, 0x69acc073f84a1c1a, 0xb793c9bb9d0a8144}},
-      {9, {0xf3a0fefd45f183e0, 0x164cf700f3258352, 0x641de4015ac2a7ce, 0xc3e2a9cc2adedfb2}},
-      {10, {0x8c1e85793c80254a, 0xf5056bc06083a9e5, 0x7c055facfadd4ba7, 0xfae6ad2f91e9026c}},
-      {11, {0xbea4c2c2f3a064f5, 0x305b4f09165b9205, 0xca86a94319c1978, 0x5b1beb5ec6ae9982}},
+      {0, {0x66d3a00b353f4f3d, 0x68a0af8cd519b06c, 0x20306fbba1ce6f9c, 0x722dbcc6ff5e38d7}},
+      {1, {0x65e2a3a9998f08c7, 0x3e874a67ff0ac227, 0xeafa3f640e4d3d99, 0xcd58977d1490fe0}},
+      {2, {0xf62f18dad250b45, 0xa188d8d0ce1c8b0d, 0xb4ece41b3ba61435, 0xbd58d08d348a0994}},
+      {3, {0x3701c5d87bc44262, 0x69ae36f7aaf17cd4, 0x6f680bc5c2ab10b8, 0x92f3a326cc5adc9c}},
+      {4, {0x5a19c07497c47339, 0x7a9dd8b1ee044704, 0x61adb40245a72edc, 0xbf8dec7ae9022efe}},
+      {5, {0x925017a41f711254, 0x8709d46934bafa6c, 0x462fcebf73c36bb8, 0x1148309c59ace86c}},
+      {6, {0x9fffbafbd3915977, 0x779678299d1e62bf, 0x7f27673e63eac296, 0x67a8e77c05c137a2}},
+      {7, {0xfaafe12226d90aa, 0x786b721653700523, 0xc0adfbe7ade22f88, 0x97d369e77df82824}},
+      {8, {0xe3e6fdd629e458e, 0x46fc665d10e08f55, 0x69acc073f84a1c1a, 0x86fdec62be1aad34}},
+      {9, {0xf3a0fefd45f183e0, 0x164cf700f3258352, 0x641de4015ac2a7ce, 0xc1eb6fe209de13a7}},
+      {10, {0x8c1e85793c80254a, 0xf5056bc06083a9e5, 0x7c055facfadd4ba7, 0x801a5a125834e9e5}},
+      {11, {0xbea4c2c2f3a064f5, 0x305b4f09165b9205, 0xca86a94319c1978, 0x3366a77f9963b27}},
   };
   for (const auto& [seed, outcome] : expected) EXPECT_EQ(OutcomeOf(seed), outcome) << seed;
 }

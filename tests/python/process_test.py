@@ -202,7 +202,7 @@ class Process(OnCluster):
             }.items()}
             for waiter, words in waiters.items():
                 self.assertRegex(waiter.stdout.readline(), words)
-            self.assertEqual(self.finish(quiet), '')
+            self.assertRegex(self.finish(quiet), r'\Aslow call: lock taken took .* It first waited for .*\n\Z')
 
     def test_interruptions_leave_no_lock_and_no_attempt_held(self):
         """It keeps the exceptions, and with them their frames. A swallowed exception is printed, and hangs it."""

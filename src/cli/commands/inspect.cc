@@ -80,7 +80,8 @@ std::string NameForShell(const std::string& name) {
 }
 
 std::string WantedBy(const LockWaiter& waiter) {
-  if (waiter.mode == LockMode::kPermits) return absl::StrCat(waiter.permits, " permits");
+  if (waiter.mode == LockMode::kPermits)
+    return absl::StrCat(waiter.permits, waiter.permits == 1 ? " permit" : " permits");
   return waiter.mode == LockMode::kShared ? "a share" : "all of it";
 }
 

@@ -73,6 +73,7 @@ InstanceKey CoordinatorCore::NewKey() {
 }
 
 SessionPtr CoordinatorCore::NewSession(SessionOptions options) {
+  if (options.label.empty()) options.label = options_.session.label;
   if (const double drift = options_.session.clock_drift_max;
       drift > SessionOptions().clock_drift_max)
     options.clock_drift_max = std::max(options.clock_drift_max, drift);

@@ -108,6 +108,9 @@ class HandleCore {
   CallbackRunner& callbacks() const {
     return session_ != nullptr ? session_->callbacks() : coordinator_->callbacks();
   }
+  CallWatch& watch() const {
+    return session_ != nullptr ? session_->watch() : coordinator_->watch();
+  }
   Loop& loop() const { return backend().loop(); }
   // Null for an empty handle.
   std::shared_ptr<Backend> shared_backend() const {
@@ -137,12 +140,13 @@ class HandleCore {
   void Start(const CallPtr& call, std::stop_token cancel = {}) const;
 
   // Traces a read without a session from now until `done` runs, and logs it if it is slow.
+  // Returns its record, or null.
   template <typename Done>
-  void WatchRead(const Operation& read, Done& done) const {
-    CallWatch& watch = session_ != nullptr ? session_->watch() : coordinator_->watch();
-    if (!watch.traces() && backend().inline_backend() != nullptr) return;  // it answers at once
-    if (const auto record = watch.Begin(read, Place::kWay, has_lasting_calls_))
-      record->EndBefore(done);
+  std::shared_ptr<CallRecord> WatchRead(const Operation& read, Done& done) const {
+    if (!watch().traces() && backend().inline_backend() != nullptr) return nullptr;  // it is quick
+    std::shared_ptr<CallRecord> record = watch().Begin(read, Place::kWay, has_lasting_calls_);
+    if (record != nullptr) record->EndBefore(done);
+    return record;
   }
 
   WaitOrigin NewOrigin(std::stop_token cancel) const { return {coordinator_, std::move(cancel)}; }

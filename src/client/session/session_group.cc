@@ -35,6 +35,14 @@ void SessionGroup::Warn(const LogRecord& record, const Loop& loop) const {
   if (HasLog(loop)) log_ ? log_(record) : standard_error().Write(record);
 }
 
+void SessionGroup::FlushLog() const {
+  ScopedLock lock(mutex_);
+  if (!standard_error_.has_value()) return;
+  StandardErrorLog& log = *standard_error_;
+  lock.unlock();
+  log.Flush();
+}
+
 void SessionGroup::WarnOfMisplacedCall(const char* call, absl::string_view why) const {
   SeenLiterals& seen = InForkedChild() ? misplaced_calls_in_child_ : misplaced_calls_;
   if (!seen.Add(call)) return;

@@ -49,6 +49,8 @@ class SessionGroup : public std::enable_shared_from_this<SessionGroup> {
   bool HasLog(const Loop& loop) const;
   // Writes to log(), or else to standard error. Never blocks. Call it without a mutex held.
   void Warn(const LogRecord& record, const Loop& loop) const;
+  // Waits briefly until standard error has the lines of Warn. Do not call it on a Loop.
+  void FlushLog() const;
   // Logs that the API call named by the literal `call` was refused for where it was made, such as
   // in a callback. For calls that cannot return a status. Writes once per `call`: to log() if set,
   // else to standard error, even if HasLog() is false. A forked child writes to standard error,

@@ -16,7 +16,10 @@ CallWatch::CallWatch(std::shared_ptr<Backend> backend, std::shared_ptr<const Ses
       tracer_(std::move(tracer)),
       slow_call_(std::max(slow_call, absl::ZeroDuration())) {}
 
-CallWatch::~CallWatch() { LogOmitted(); }
+void CallWatch::Flush() {
+  LogOmitted();
+  if (!backend_->loop().OnLoop()) group_->FlushLog();
+}
 
 bool CallWatch::logs() const {
   return slow_call_ != absl::InfiniteDuration() && group_->HasLog(backend_->loop());

@@ -23,13 +23,16 @@ class CallWatch : public std::enable_shared_from_this<CallWatch> {
   // `tracer` may be null.
   CallWatch(std::shared_ptr<Backend> backend, std::shared_ptr<const SessionGroup> group,
             std::shared_ptr<Tracer> tracer, absl::Duration slow_call);
-  ~CallWatch();
+  ~CallWatch() { Flush(); }
 
   bool InForkedChild() const { return group_->InForkedChild(); }
   Instant Now() const { return backend_->loop().Now(); }
   bool traces() const { return tracer_ != nullptr; }
   bool logs() const;
   absl::Duration slow_call() const { return slow_call_; }
+
+  // Logs the count of omitted calls now, because the process may end. Call it without a mutex held.
+  void Flush();
 
   // ---- Making records. A call gets none if it is neither traced nor logged.
 

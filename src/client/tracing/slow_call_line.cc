@@ -62,7 +62,7 @@ LogRecord SlowCallLine(const CallBegin& call, const CallEnd& end, const Blocker&
 
 LogRecord OmittedCallsLine(std::uint64_t count) {
   return {.level = LogRecord::Level::kWarning,
-          .message = absl::StrCat("further slow calls within that second: ", count),
+          .message = absl::StrCat("slow call: ", count, " more within that second"),
           .fields = {{"event", "slow_calls_omitted"}, {"count", absl::StrCat(count)}}};
 }
 

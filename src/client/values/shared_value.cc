@@ -50,7 +50,7 @@ using ListDone = absl::AnyInvocable<void(absl::StatusOr<ValueList>) &&>;
 // A read could overtake the session's unanswered write of its value. It would then show the old
 // value, although the write is about to take effect.
 void ReadAfterWrite(client_internal::SessionCore& session, Operation read, absl::Duration timeout,
-                    ListDone done) {
+                    std::shared_ptr<client_internal::CallRecord> record, ListDone done) {
   auto notify = [weak_backend = std::weak_ptr(session.shared_backend()),
                  weak_group = session.group()->weak_from_this(),
                  done = std::move(done)](const client_internal::SessionPtr& /*session*/,
@@ -62,10 +62,13 @@ void ReadAfterWrite(client_internal::SessionCore& session, Operation read, absl:
     const auto group = weak_group.lock();
     if (backend == nullptr || group == nullptr)
       return std::move(done)(client_internal::ShutDownStatus());
+    if (call.record != nullptr) call.record->MoveTo(client_internal::Place::kWay);
     client_internal::Read(*backend, *group, call.operation(),
                           call.TimeUntilDeadline(backend->loop().Now()), std::move(done));
   };
-  session.Start(client_internal::NewCall(std::move(read), timeout, std::move(notify)));
+  const auto call = client_internal::NewCall(std::move(read), timeout, std::move(notify));
+  call->record = std::move(record);
+  session.Start(call);
 }
 
 }  // namespace
@@ -88,9 +91,10 @@ void SharedValue::Get(DurationArg timeout,
     std::move(done)(std::move(found->values.front()));
   };
   Operation read = ReadValues{name()};
-  core_->WatchRead(read, on_list);
+  auto record = core_->WatchRead(read, on_list);
   if (const auto session = core_->SessionIfOpen(); session != nullptr && session->IsBlocked(read))
-    return ReadAfterWrite(*session, std::move(read), timeout, std::move(on_list));
+    return ReadAfterWrite(*session, std::move(read), timeout, std::move(record),
+                          std::move(on_list));
   client_internal::Read(*core_, std::move(read), timeout, std::move(on_list));
 }
 

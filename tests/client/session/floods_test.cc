@@ -34,7 +34,8 @@ TEST_P(FloodOfReadsTest, IsServedNearCapacityWhileLocksAreKeptAndGranted) {
   const auto log = [&events](const LogRecord& record) {
     events.push_back(record.fields.at(0).value);
   };
-  OverloadScene scene({.client = {.log_record = log}, .reply_byte_time = absl::Nanoseconds(200)});
+  OverloadScene scene({.client = {.log_record = log, .slow_call = absl::InfiniteDuration()},
+                       .reply_byte_time = absl::Nanoseconds(200)});
   const Coordinator& client = scene.clients[0];
   const std::string large(4000, 'x');
   std::vector<Guard> guards;

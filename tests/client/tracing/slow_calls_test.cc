@@ -183,6 +183,31 @@ TEST_F(SlowCallsTest, BurstGetsTenLinesAndACountOfTheRest) {
   }
 }
 
+TEST_F(SlowCallsTest, ShutdownLogsTheCountAtOnce) {
+  const Guard other = Lock(rival_, "a");
+  for (int i = 0; i < 25; ++i) client_.mutex("a").Lock({}, [](const Guard&) {});
+  world_.RunFor(absl::Seconds(2));
+  ASSERT_OK(client_.Shutdown());
+  EXPECT_THAT(TakeLines(), Contains(Contains(Pair("count", "15"))));
+}
+
+TEST_F(SlowCallsTest, ReadBehindAWriteWaitsInTheClient) {
+  ASSERT_OK(client_.shared_value("v").Set("1"));
+  net_->latency = absl::Seconds(2);
+  CutOff(Fate::kSlow);
+  client_.shared_value("v").Set("2", {}, [](const absl::StatusOr<Revision>&) {});
+  ASSERT_OK(client_.shared_value("v").Get());
+  EXPECT_THAT(TakeLines().back().at("message"),
+              HasSubstr("2.000 s in the client, 2.000 s on the way"));
+}
+
+TEST_F(SlowCallsTest, FurtherSessionHasTheLabelOfItsCoordinator) {
+  Session own = OpenAt(rival_);
+  const Guard other = Lock(own, "a");
+  ASSERT_FALSE(Lock(client_, "a", {.wait = absl::Seconds(2)}).ok());
+  EXPECT_THAT(TakeLines(), ElementsAre(Contains(Pair("holder", "rival"))));
+}
+
 TEST_F(SlowCallsTest, CampaignsAndObserversAreLeftOut) {
   absl::StatusOr<Leadership> leads = rival_.election("e").Campaign("");
   Captured<absl::StatusOr<Leadership>> elected;

@@ -15,7 +15,8 @@ const historyLink = (label, ...content) => link({view: 'history', q: label}, con
 function holdsOf({locks, held}) {
   const isInternal = ({subject, name}) => subject === 'lock' && isBookkeeping(name);
   const internal = held.find(isInternal);
-  const shown = held.filter((each) => !isInternal(each));
+  const shown = held.filter((each) => !isInternal(each))
+      .sort((a, b) => a.name.localeCompare(b.name, 'en', {numeric: true}));
   const more = locks - shown.length - (internal ? LOCKS_OF_MEMBER : 0);
   const isPartition = ({name}) => internal && groupOf(name) === groupOf(internal.name);
   const partitionLink = ({name}) => link({view: 'lock', name}, `partition ${name.split(':').at(-1)}`);

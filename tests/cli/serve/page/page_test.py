@@ -461,7 +461,7 @@ class StatusPageTest(unittest.TestCase):
         processes.until(lambda: cluster.read('group', name='mail')['unowned'] == 0, lambda: 'the owners')
         self.open('#sessions')
         holds, = (row[2] for row in self.rows() if row[0] == 'mailer:1')
-        self.assertCountEqual(holds.split('\n'), ['member of group mail', 'partition 0', 'partition 1', 'partition 2'])
+        self.assertEqual(holds.split('\n'), ['member of group mail', 'partition 0', 'partition 1', 'partition 2'])
 
     def test_search_in_groups_hides_nothing_in_other_views(self):
         self.open('#groups')
