@@ -253,8 +253,8 @@ TEST_P(ExposedPortTest, NearlyFullMemberRefusesNewWritersButAdmitsPeersSessionsA
   Member n2(other_kind_, kN2);
   ASSERT_OK(n2.Start());
   n2.SetPeers({{"n1", full.address()}});
-  n2.SendNumber(kN1, 7);
-  EXPECT_TRUE(full.log.Await([&] { return full.received.size() == 1; }));
+  // The clients that have just left can still fill the reserve for a moment.
+  SendUntilReceived(n2, full, kN2, kN1, 7);
 }
 
 // Refused clients that stay connected must not lock out a client with a session.
