@@ -8,7 +8,7 @@ unset LD_LIBRARY_PATH
 export LACKS=sqlmodel PIP_NO_INDEX=1 PIP_QUIET=1 PIP_ROOT_USER_ACTION=ignore PYTHONPATH=$PWD/tests/support
 install_wheel=$(tests/manual/block.sh pip_install_wheel)
 
-create=(micromamba create -y -q -c conda-forge pip fastapi-core uvicorn django gevent eventlet)
+create=(micromamba create -y -q -c conda-forge pip fastapi-core uvicorn django sqlalchemy gevent eventlet)
 "${create[@]}" python=3.10 celery -p "$scratch/3.10"
 "${create[@]}" python=3.14 -p "$scratch/3.14"
 echo "$scratch/3.10/lib/python3.10/site-packages" >"$scratch/3.14/lib/python3.14/site-packages/celery.pth"  # Celery is pure Python
