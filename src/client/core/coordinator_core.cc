@@ -90,7 +90,7 @@ SessionPtr CoordinatorCore::UsableSession(Instant& now) const {
   SessionPtr session;
   {
     const ScopedLock lock(mutex_);
-    session = implicit_;
+    if (!MustQueue()) session = implicit_;
   }
   const std::optional<Instant> valid_at = session == nullptr ? std::nullopt : session->ValidAt();
   if (valid_at.has_value()) {
@@ -135,6 +135,7 @@ void CoordinatorCore::WithSession(absl::Duration limit, std::stop_token cancel, 
   ScopedLock lock(mutex_);
   // Valid() reads the clock: after a long pause the lease may be over before its timer fires.
   if (implicit_ != nullptr && implicit_->Valid()) {
+    if (MustQueue()) return just_opened_->latecomers.push_back(std::move(done));
     const SessionPtr session = implicit_;
     lock.unlock();
     return std::move(done)(session);
@@ -194,7 +195,11 @@ void CoordinatorCore::OnOpened(const OpeningPtr& opening, absl::StatusOr<Session
       waiters.swap(opening->waiters);
       std::erase(openings_, opening);
       if (implicit) next_implicit_ = nullptr;
-      if (implicit && session.ok()) implicit_ = *session;
+      if (implicit && session.ok()) {
+        implicit_ = *session;
+        just_opened_ = opening;
+        opening->handing_out = ThisThreadNumber();
+      }
     }
   }
   if (ended != nullptr) return Open(opening);
@@ -206,6 +211,28 @@ void CoordinatorCore::OnOpened(const OpeningPtr& opening, absl::StatusOr<Session
       callbacks_->Refuse(std::move(waiter->done), session.status());
     }
   }
+  EndHandingOut(opening);
+}
+
+// Latecomers take a turn of their own, so that a flood of calls cannot starve the Loop.
+void CoordinatorCore::EndHandingOut(const OpeningPtr& opening) {
+  ScopedLock lock(mutex_);
+  opening->handing_out = 0;
+  if (opening->latecomers.empty()) {
+    if (just_opened_ == opening) just_opened_ = nullptr;
+    return;
+  }
+  lock.unlock();
+  callbacks_->RunLater([self = shared_from_this(), opening] { self->ServeLatecomers(opening); });
+}
+
+void CoordinatorCore::ServeLatecomers(const OpeningPtr& opening) {
+  ScopedLock lock(mutex_);
+  opening->handing_out = ThisThreadNumber();
+  std::vector<SessionDone> latecomers = std::exchange(opening->latecomers, {});
+  lock.unlock();
+  for (SessionDone& done : latecomers) std::move(done)(opening->session);
+  EndHandingOut(opening);
 }
 
 void CoordinatorCore::FailWaiterOnStop(const OpeningPtr& opening,

@@ -16,6 +16,7 @@
 #include "client/session/session_core.h"
 #include "client/session/session_group.h"
 #include "client/tracing/call_watch.h"
+#include "client/waiting/blocking_caller.h"
 #include "client/waiting/stop_hook.h"
 #include "tenure/backend.h"
 #include "tenure/coordinator.h"
@@ -47,12 +48,13 @@ class CoordinatorCore : public std::enable_shared_from_this<CoordinatorCore> {
   // everything else with this one.
   std::shared_ptr<CoordinatorCore> WithTtl(absl::Duration ttl);
 
-  // Returns the implicit session if it is open and valid, and null otherwise. With a session, it
-  // also stores the present time in `now`.
+  // Returns the implicit session if it is open and valid, and no earlier caller still waits for it.
+  // Otherwise returns null. With a session, it also stores the present time in `now`.
   SessionPtr UsableSession(Instant& now) const;
   // Passes the implicit session to `done`, and opens it first if necessary. Concurrent callers
   // share one Opening, which continues while any of them waits. A caller gets kUnavailable after
-  // its `limit`, or kCancelled when its `cancel` is stopped.
+  // its `limit`, or kCancelled when its `cancel` is stopped. Callers get the session in their
+  // order.
   void WithSession(absl::Duration limit, std::stop_token cancel, SessionDone done);
   // Opens an explicit session. Fails with kCancelled if options.cancel is stopped first.
   void OpenSession(SessionOptions options, SessionDone done);
@@ -70,6 +72,9 @@ class CoordinatorCore : public std::enable_shared_from_this<CoordinatorCore> {
   struct Opening {
     SessionPtr session;
     std::vector<std::shared_ptr<Waiter>> waiters;  // oldest first
+    // Callers that have come since the implicit session opened, and before all waiters had it.
+    std::vector<SessionDone> latecomers;
+    ThreadNumber handing_out = 0;  // the thread that passes the session to callers now, or 0
   };
   using OpeningPtr = std::shared_ptr<Opening>;
 
@@ -80,6 +85,13 @@ class CoordinatorCore : public std::enable_shared_from_this<CoordinatorCore> {
                                     SessionDone done) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Open(const OpeningPtr& opening);
   void OnOpened(const OpeningPtr& opening, absl::StatusOr<SessionPtr> session);
+  // True while a new call would overtake one that has waited for the implicit session. A callback
+  // that runs inside such a call may go ahead, because on `memory:` it may block.
+  bool MustQueue() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    return just_opened_ != nullptr && just_opened_->handing_out != ThisThreadNumber();
+  }
+  void EndHandingOut(const OpeningPtr& opening);
+  void ServeLatecomers(const OpeningPtr& opening);
   // Fails `waiter` with kCancelled when `cancel` is stopped or the coordinator shuts down.
   void FailWaiterOnStop(const OpeningPtr& opening, const std::shared_ptr<Waiter>& waiter,
                         std::stop_token cancel);
@@ -100,6 +112,7 @@ class CoordinatorCore : public std::enable_shared_from_this<CoordinatorCore> {
   std::shared_ptr<WaitWatch> wait_watch_ ABSL_GUARDED_BY(mutex_);
   SessionPtr implicit_ ABSL_GUARDED_BY(mutex_);
   OpeningPtr next_implicit_ ABSL_GUARDED_BY(mutex_);
+  OpeningPtr just_opened_ ABSL_GUARDED_BY(mutex_);  // of implicit_, until all its callers have it
   // All sessions being opened, including next_implicit_.
   std::vector<OpeningPtr> openings_ ABSL_GUARDED_BY(mutex_);
 };

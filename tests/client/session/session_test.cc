@@ -4,7 +4,9 @@
 #include <unistd.h>
 
 #include <stop_token>
+#include <string>
 #include <thread>
+#include <variant>
 #include <vector>
 
 #include "client/fixture.h"
@@ -274,6 +276,32 @@ TEST_F(SessionLifeTest, OldEventsAndEventsOfOtherSessionsAreIgnored) {
   EXPECT_TRUE(session.Valid());
   sink->OnEvent({session.id(), 101, SessionEndedEvent{}});
   EXPECT_FALSE(session.Valid());
+}
+
+// The Loop starts the calls that have waited for the session, while their thread goes on.
+TEST_F(ClientTest, CallStaysBehindThoseThatHaveWaitedForTheImplicitSession) {
+  const SharedValue value = client_.shared_value("v");
+  const auto set = [&value](const char* bytes) {
+    value.Set(bytes, {}, [](const absl::StatusOr<Revision>& written) { EXPECT_OK(written); });
+  };
+  std::vector<const char*> later = {"4", "3"};
+  net_->latency = absl::Milliseconds(10);
+  net_->fate = [&](const Command& command) {
+    if (Is<WriteValue>(command) && !later.empty()) {
+      const char* const bytes = later.back();
+      later.pop_back();
+      std::thread(set, bytes).join();
+    }
+    return Is<OpenSession>(command) ? Fate::kSlow : Fate::kPass;
+  };
+  set("1");
+  set("2");
+  world_.RunFor(absl::Seconds(1));
+  std::string order;
+  for (const Command& command : net_->sent) {
+    if (const auto* write = std::get_if<WriteValue>(&command.operation)) order += write->bytes;
+  }
+  EXPECT_EQ(order, "1234");
 }
 
 }  // namespace
