@@ -1,7 +1,6 @@
 // The JSON that the status page reads. It differs from the program's `--json` in two ways:
 // - It has only the fields that the page shows, so no stored outcome, no fingerprint, and no bytes
-// of
-//   a shared value.
+//   of a shared value.
 // - Its strings keep every byte, so the page can ask for any name that it was given. Escaped() in
 //   base/escape.h describes the notation.
 #ifndef TENURE_MONITORING_PAGE_PAGE_JSON_H_
