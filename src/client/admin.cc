@@ -9,6 +9,7 @@
 #include "client/core/coordinator_core.h"
 #include "client/core/handle_core.h"
 #include "client/errors/describe.h"
+#include "client/waiting/user_code.h"
 
 namespace tenure {
 
@@ -50,7 +51,7 @@ void AskLeaderForStatus(Backend& backend, absl::Duration timeout, Backend::Done 
 
 Backend::Done ToVerdict(client_internal::StatusDone done) {
   return [done = std::move(done)](absl::StatusOr<Reply> answer) mutable noexcept {
-    std::move(done)(answer.ok() ? VerdictOf(*answer) : answer.status());
+    client_internal::RunCallback(done, answer.ok() ? VerdictOf(*answer) : answer.status());
   };
 }
 
@@ -185,9 +186,10 @@ void Admin::TransferLeadership(TextArg name, DurationArg timeout, StatusCallback
   Status(timeout, [core = std::weak_ptr(core_), start, timeout = absl::Duration(timeout),
                    done = std::move(done)](absl::StatusOr<ClusterStatus> status) mutable noexcept {
     const auto held = core.lock();
-    if (!status.ok()) return std::move(done)(std::move(status));
+    if (!status.ok()) return client_internal::RunCallback(done, std::move(status));
     if (held == nullptr)
-      return std::move(done)(absl::CancelledError("the coordinator was destroyed"));
+      return client_internal::RunCallback(done,
+                                          absl::CancelledError("the coordinator was destroyed"));
     const std::int64_t passed_ns = held->backend().loop().Now().HolderElapsedNs(start);
     Read<ClusterStatus>(held, ChangeOf(MemberAction::kTransfer, "", "", status->leader.name),
                         timeout - absl::Nanoseconds(passed_ns), std::move(done));

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/run_or_terminate.h"
 #include "loop/turn_budget.h"
 
 namespace tenure {
@@ -84,7 +85,7 @@ bool WorkQueue::FinishTurn() noexcept {
   RunArrivedAndPosted();
   if (halted()) return false;
   if (running_deferred_.empty()) running_deferred_.items.swap(deferred_);
-  while (!halted() && !running_deferred_.empty()) running_deferred_.Pop()();
+  while (!halted() && !running_deferred_.empty()) RunOrTerminate(running_deferred_.Pop());
   return running_deferred_.empty();
 }
 
@@ -99,7 +100,7 @@ void WorkQueue::RunTimers() {
     MutexLock lock = Lock();
     Work wake = timers_.Extract(due_.Pop());
     lock.unlock();
-    if (wake) std::move(wake)();
+    if (wake) RunOrTerminate(std::move(wake));
   }
 }
 
@@ -108,7 +109,7 @@ void WorkQueue::RunArrivedAndPosted() {
     if (older_ > 0) {
       RunFirstPosted();
     } else {
-      arrived_.Pop()();
+      RunOrTerminate(arrived_.Pop());
     }
   }
   for (TurnBudget budget(loop_); !halted() && !posted_.empty() && budget.TrySpend();)
@@ -121,7 +122,7 @@ void WorkQueue::RunFirstPosted() {
   Work work = std::move(posted_.front());
   posted_.pop_front();
   if (older_ > 0) --older_;
-  std::move(work)();
+  RunOrTerminate(std::move(work));
 }
 
 }  // namespace tenure

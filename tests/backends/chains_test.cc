@@ -165,7 +165,7 @@ TEST_F(LocalBackendCallbackTest,
         {}, [](const absl::StatusOr<LockGuard>&) { throw std::runtime_error("by a callback"); });
     held->Unlock().IgnoreError();
   };
-  EXPECT_DEATH(unlock(), "terminate");
+  EXPECT_DEATH(unlock(), "terminate.*by a callback");
 }
 
 TEST_F(LocalBackendCallbackTest, DeferFromAnotherThreadAbortsTheProcess) {

@@ -7,6 +7,7 @@
 
 #include "absl/time/clock.h"
 #include "base/on_loop.h"
+#include "base/run_or_terminate.h"
 #include "base/sha256.h"
 #include "base/threadless_loop.h"
 #include "loop/turn_budget.h"
@@ -179,7 +180,7 @@ void LocalBackend::AnswerInline(bool has_events, absl::FunctionRef<void()> answe
   if (int* const in_a_row = AnswersInARow()) ++*in_a_row;
   ++nested_answers;
   const Backend* const outer = std::exchange(answering_, this);
-  answer();  // may destroy this backend
+  RunOrTerminate(answer);  // may destroy this backend
   answering_ = outer;
   --nested_answers;
 }
@@ -259,7 +260,9 @@ void LocalBackend::Deliver(MutexLock& lock) noexcept {
     Delivery next = std::move(events_.front());
     events_.pop_front();
     lock.unlock();
-    next.hint != 0 ? next.sink->OnHint(next.hint) : next.sink->OnEvent(std::move(next.event));
+    RunOrTerminate([&] {
+      next.hint != 0 ? next.sink->OnHint(next.hint) : next.sink->OnEvent(std::move(next.event));
+    });
     next.sink = nullptr;
     lock.lock();
   }
@@ -274,7 +277,7 @@ void LocalBackend::Deliver(MutexLock& lock) noexcept {
       self->Deliver(again);
     });
   }
-  for (auto& work : deferred) std::move(work)();
+  for (auto& work : deferred) RunOrTerminate(std::move(work));
 }
 
 void LocalBackend::Shutdown() {

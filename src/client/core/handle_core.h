@@ -25,6 +25,7 @@
 #include "client/tracing/call_watch.h"
 #include "client/waiting/blocking.h"
 #include "client/waiting/blocking_caller.h"
+#include "client/waiting/user_code.h"
 #include "tenure/backend.h"
 
 namespace tenure::client_internal {
@@ -216,10 +217,10 @@ void Read(Backend& backend, const SessionGroup& group, Operation operation, absl
       counts->OnReadEnded();
       if (IsOverload(answer.status())) counts->WarnOfOverload(loop.Now(), loop);
     }
-    if (!answer.ok()) return std::move(done)(answer.status());
+    if (!answer.ok()) return RunCallback(done, answer.status());
     T* result = std::get_if<T>(&answer->result);
-    if (result == nullptr) return std::move(done)(RefusalStatus(*answer));
-    std::move(done)(std::move(*result));
+    if (result == nullptr) return RunCallback(done, RefusalStatus(*answer));
+    RunCallback(done, std::move(*result));
   };
   backend.Call(std::move(command), {.timeout = timeout}, std::move(on_answer));
 }

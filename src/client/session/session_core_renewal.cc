@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/require.h"
+#include "base/run_or_terminate.h"
 #include "base/threads/scoped_lock.h"
 #include "client/errors/describe.h"
 #include "client/session/session_core.h"
@@ -171,8 +172,9 @@ void SessionCore::SetState(SessionState state) {
   if (watchers_.empty()) return;
   // When the session ends, move the watchers out of watchers_. A watcher may own this session, and
   // that cycle would leak both.
-  loop().Post([watchers = usable() ? watchers_ : std::exchange(watchers_, {}), state]() noexcept {
-    for (const std::shared_ptr<Watcher>& watcher : watchers) (*watcher)(state);
+  loop().Post([watchers = usable() ? watchers_ : std::exchange(watchers_, {}), state] {
+    for (const std::shared_ptr<Watcher>& watcher : watchers)
+      RunOrTerminate([&] { (*watcher)(state); });
   });
 }
 

@@ -2,6 +2,7 @@
 
 #include <variant>
 
+#include "base/run_or_terminate.h"
 #include "client/tracing/call_names.h"
 #include "client/tracing/call_watch.h"
 #include "client/tracing/slow_call_line.h"
@@ -32,7 +33,7 @@ CallRecord::CallRecord(std::weak_ptr<CallWatch> watch, const Operation& operatio
 
 void CallRecord::BeginSpan(std::shared_ptr<Tracer> tracer) {
   tracer_ = std::move(tracer);
-  [this]() noexcept { span_ = tracer_->Begin({.kind = kind_, .name = name_}); }();
+  span_ = RunOrTerminate([this] { return tracer_->Begin({.kind = kind_, .name = name_}); });
 }
 
 void CallRecord::MoveTo(Place place) {
@@ -57,7 +58,7 @@ void CallRecord::End(const absl::Status& status) noexcept {
                        .on_the_way = TimeAt(Place::kWay),
                        .in_queue = TimeAt(Place::kQueue),
                        .holder = blocker.label};
-  if (span_ != nullptr) std::exchange(span_, nullptr)->End(end);
+  if (span_ != nullptr) RunOrTerminate([&] { std::exchange(span_, nullptr)->End(end); });
   const std::shared_ptr<CallWatch> watch = is_logged_ ? watch_.lock() : nullptr;
   if (watch != nullptr && watch->IsSlow(DurationOf(end)) && watch->AdmitLine())
     watch->Log(SlowCallLine({.kind = kind_, .name = name_}, end, blocker));

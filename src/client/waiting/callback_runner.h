@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/status/status.h"
+#include "base/run_or_terminate.h"
 #include "base/work_chain.h"
 #include "client/waiting/user_code.h"
 #include "tenure/backend.h"
@@ -34,7 +35,7 @@ class CallbackRunner {
     thread_local bool inside = false;
     if (inside || loop().OnLoop()) return RunLater(std::move(work));
     inside = true;
-    std::move(work)();
+    RunOrTerminate(std::move(work));
     inside = false;
   }
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/status/status.h"
+#include "base/run_or_terminate.h"
 #include "base/threads/scoped_lock.h"
 
 namespace tenure::client_internal {
@@ -21,7 +22,7 @@ class ErrorReporter {
   void Report(const absl::Status& error) noexcept {
     if (error.ok() || !on_error_) return;
     const ScopedLock lock(mutex_);
-    if (!closed_) on_error_(error);
+    if (!closed_) RunOrTerminate([&] { on_error_(error); });
   }
   // Waits for an `on_error` call that runs on another thread, and drops all later reports.
   void Close() {

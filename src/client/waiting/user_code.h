@@ -9,13 +9,14 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
+#include "base/run_or_terminate.h"
 
 namespace tenure::client_internal {
 
 // Passes a call's result to its callback. An exception ends the process.
 template <typename Done, typename Result>
 void RunCallback(Done& done, Result&& result) noexcept {
-  std::move(done)(std::forward<Result>(result));
+  RunOrTerminate([&] { std::move(done)(std::forward<Result>(result)); });
 }
 
 // Runs `function`. Returns OK, or kUnknown if it throws. `what` names the function in the message.
