@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cstdint>
 #include <cstdio>
+#include <cstdlib>
 #include <random>
 #include <string>
 
@@ -210,6 +211,7 @@ int RunScenario(std::uint64_t first, std::uint64_t count, const std::string& com
 }
 
 int Main(int argc, char** argv) {
+  setenv("TENURE_LOG_LEVEL", "error", /*replace=*/0);  // the faults make thousands of calls slow
   CLI::App app(
       "Simulates whole clusters and their clients on virtual time, one run for each seed, and "
       "checks the invariants. At the first violation it prints the command that repeats the "
