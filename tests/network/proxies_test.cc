@@ -267,7 +267,8 @@ TEST_P(ProxiesTest, ClusterWorksThroughHaproxyInPlainText) {
 }
 
 TEST_P(ProxiesTest, ClusterWorksThroughNginxInPlainText) {
-  ASSERT_NO_FATAL_FAILURE(Start(kNginxPlain));
+  // Under root, nginx runs its workers as that user.
+  ASSERT_NO_FATAL_FAILURE(Start(kNginxPlain, {"--local-users=nobody"}));
   AddClients(kNginxPlain);
   ExpectLocksSurviveTheLeader(kNginxPlain);
 }
