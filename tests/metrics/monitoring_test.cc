@@ -151,13 +151,29 @@ class MonitoringTest : public ProcessTest {
                                 {"10.0.0.3:7480", members.at(2)},
                                 {"10.0.1.1:9100", service},
                                 {"10s", "1s"},
-                                {"alerts.yml", absl::StrCat(kExamples, "alerts.yml")}});
+                                {"alerts.yml", absl::StrCat(kExamples, "alerts.yml")}})
+        << "  - job_name: volunteers\n    static_configs: [{targets: ['" << volunteer_address_
+        << "']}]\n";
     // No address of the example may be left, or Prometheus would call that host.
     ASSERT_FALSE(absl::StrContains(Text("prometheus.yml"), "\"10.")) << Text("prometheus.yml");
     prometheus_ = Process({kEnv, "prometheus", "--config.file=" + Path("prometheus.yml"),
                            "--storage.tsdb.path=" + Path("tsdb"),
                            "--web.listen-address=" + prometheus_address_});
     ASSERT_TRUE(prometheus_.AwaitErr("Server is ready")) << prometheus_.err();
+  }
+
+  // A further cluster, because only a leader under dns:// has the metrics of volunteers.
+  void StartVolunteer() {
+    std::ofstream(Path("secret")) << std::string(32, 'a') << std::string(32, '7');
+    volunteer_ =
+        Process({TENURE_BIN_DIR "/monitored", volunteer_address_},
+                {.environment = {absl::StrCat("TENURE_CLUSTER=dns://localhost:", ports_[3]),
+                                 absl::StrCat("TENURE_ADDRESS=127.0.0.1:", ports_[3]),
+                                 "TENURE_SECRET_FILE=" + Path("secret")}});
+    const Result formed = RunTenure({"init", "--secret-file=" + Path("secret")},
+                                    absl::StrCat("dns://localhost:", ports_[3]));
+    ASSERT_EQ(formed.status, 0) << formed.err << volunteer_.err();
+    Await("tenure_voter_info{job='volunteers'}");
   }
 
   // The series that the query yields now.
@@ -221,10 +237,12 @@ class MonitoringTest : public ProcessTest {
     EXPECT_EQ(absl::StrJoin(exported, "\n"), absl::StrJoin(Documented(), "\n"));
   }
 
-  const std::vector<int> ports_ = FreePorts(2);
+  const std::vector<int> ports_ = FreePorts(4);
   const std::string prometheus_address_ = absl::StrCat("127.0.0.1:", ports_[0]);
   const std::string service_address_ = absl::StrCat("127.0.0.1:", ports_[1]);
+  const std::string volunteer_address_ = absl::StrCat("127.0.0.1:", ports_[2]);
   Process prometheus_;
+  Process volunteer_;
 };
 
 TEST(MetricsPageTest, CodeIsThatOfTheExample) {
@@ -294,7 +312,8 @@ TEST_F(MonitoringTest, PrometheusScrapesAClusterAndAlertsOfALostLockAndADeadMemb
           .Wait();
   Await("tenure_certificate_expiry_timestamp_seconds{member='n1',file='tls_cert'} == " + date.out);
   EXPECT_EQ(Query("ALERTS{alertname='TenureGrantsLost'}"), json::array());
-  CheckScrapes({members[0], members[1], members[2], service_address_});
+  ASSERT_NO_FATAL_FAILURE(StartVolunteer());
+  CheckScrapes({members[0], members[1], members[2], service_address_, volunteer_address_});
 
   service.Pause();
   CheckQueries(QueriesOfDashboard());
