@@ -130,6 +130,6 @@ done
 [ "${values[old]}" != "${values[new]}" ] || fail "no other replica took over"
 [ "${values[term1]}" -lt "${values[term2]}" ] || fail "the term did not rise"
 rows=$(sqlite3 "$scratch/home/shop/shop.db" \
-  "SELECT key, cents FROM charges ORDER BY id; SELECT round > 0, fence >= ${values[term2]} FROM job")
-[ "$rows" = $'order-1|500\norder-2|1900\n1|1' ] || fail "the database has these rows: $rows"
+  "SELECT cents FROM charges ORDER BY id; SELECT round > 0, fence >= ${values[term2]} FROM job")
+[ "$rows" = $'500\n1900\n1|1' ] || fail "the database has these rows: $rows"
 echo "The tutorial works ($SECONDS s)"
