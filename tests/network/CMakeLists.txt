@@ -31,7 +31,7 @@ if(TENURE_BUILD_GRPC AND TENURE_BUILD_SQLITE AND NOT TENURE_SANITIZE)
 endif()
 if(TENURE_BUILD_GRPC AND TARGET tenure::c AND NOT TENURE_SANITIZE)
   tenure_script_test(network_scripts.outage COMMAND python3 -B outage_test.py ${PROJECT_BINARY_DIR}/bin
-    DEPS tenure_part_c tenure_program PROCESS SLOW
+    DEPS tenure_part_c tenure_program PROCESS RUN_SERIAL SLOW
     ENVIRONMENT LD_LIBRARY_PATH=${PROJECT_BINARY_DIR}/lib
       PYTHONPATH=${PROJECT_SOURCE_DIR}/src/python:${PROJECT_SOURCE_DIR}/tests/support)
 endif()

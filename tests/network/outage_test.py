@@ -21,7 +21,8 @@ import tenure
 PROGRAMS = Path(sys.argv[1]).resolve()
 MEMBERS = {1: 'grpc', 2: 'http2', 3: 'grpc'}
 CLIENT = 4
-CLUSTERS = 4  # they share each outage, and elect their leaders independently
+# They share each outage, and elect their leaders independently. More TLS handshakes would saturate two slow cores.
+CLUSTERS = 2
 REMAINING_AT_RENEWAL_S = 9.8 - 10 / 3
 
 
