@@ -95,16 +95,13 @@ void Volunteering::Send() {
 }
 
 void Volunteering::OnAnswer(const absl::StatusOr<Reply>& answer) {
+  // A leader of 0.7.0 cannot decode a notice.
+  if (!answer.ok() && !absl::IsUnimplemented(answer.status())) return;
+  const bool is_left_out = answer.ok() && answer->code == ReplyCode::kAbsent;
   board_->Update([&](ReplicaBoard::Facts& facts) {
-    if (!answer.ok() || answer->code != ReplyCode::kAbsent) {
-      facts.left_out_since.reset();
-    } else if (!facts.left_out_since.has_value()) {
-      facts.left_out_since = loop_.Now();
-    }
-    // A leader of 0.7.0 cannot decode a notice.
-    if (!answer.ok() && !absl::IsUnimplemented(answer.status())) return;
     facts.leader_heard_at = loop_.Now();
-    facts.why_unfit = answer.ok() && answer->code == ReplyCode::kAbsent ? answer->message : "";
+    facts.left_out_at = is_left_out ? std::optional(loop_.Now()) : std::nullopt;
+    facts.why_unfit = is_left_out ? answer->message : "";
     facts.leader_chooses_voters = answer.ok() && answer->code != ReplyCode::kInvalid;
   });
 }

@@ -36,8 +36,8 @@ class ReplicaBoard {
     std::string leader_address = {};
     Instant leader_heard_at = {};
     bool leader_chooses_voters = true;  // false for a leader that has a list
-    // Each answer since then has shown a cluster without this replica's member.
-    std::optional<Instant> left_out_since = {};
+    // When the last answer came, if it showed a cluster without this replica's member.
+    std::optional<Instant> left_out_at = {};
     std::string why_unfit = {};  // the leader's reason why this replica cannot become a voter
     bool is_leaving = false;
 

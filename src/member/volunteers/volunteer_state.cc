@@ -80,6 +80,7 @@ std::optional<std::string> VolunteerState::WhyToBecomeFree() {
   const bool is_involved = has_core() || !members_.directory().introduced().empty();
   if (!is_involved || !leader().empty()) {
     unled_since_.reset();
+    left_out_since_.reset();
     return std::nullopt;
   }
   if (!unled_since_.has_value()) unled_since_ = Now();
@@ -87,6 +88,11 @@ std::optional<std::string> VolunteerState::WhyToBecomeFree() {
   const ReplicaBoard::Facts facts = board_->Read();
   if (facts.is_leaving && has_core() && core().last_index() == 0)
     return "its replica stops before the cluster has added it";
+  if (!facts.left_out_at.has_value() || !facts.left_out_at->Reached(*unled_since_)) {
+    left_out_since_.reset();
+  } else if (!left_out_since_.has_value()) {
+    left_out_since_ = facts.left_out_at;
+  }
   if (IsLeftOut(facts)) return "the cluster runs without it";
   return std::nullopt;
 }
@@ -95,9 +101,8 @@ std::optional<std::string> VolunteerState::WhyToBecomeFree() {
 bool VolunteerState::IsLeftOut(const ReplicaBoard::Facts& facts) const {
   const bool is_clients_cluster = !has_core() || host_.cluster() == facts.cluster ||
                                   std::ranges::contains(facts.ancestors, host_.cluster());
-  return is_clients_cluster && facts.left_out_since.has_value() &&
-         facts.leader_heard_at.Reached(*facts.left_out_since + kLeftOutAfter) &&
-         facts.leader_heard_at.Reached(*unled_since_ + kLeftOutAfter);
+  return is_clients_cluster && left_out_since_.has_value() &&
+         facts.left_out_at->Reached(*left_out_since_ + kLeftOutAfter);
 }
 
 }  // namespace tenure::member

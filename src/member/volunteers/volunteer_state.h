@@ -46,6 +46,8 @@ class VolunteerState final : private ReadingPart {
   client_internal::ReplicaBoard* const board_;
   // Since then, the member has had to do with a cluster, but has known no leader.
   std::optional<Instant> unled_since_;
+  // The first of the answers in a row, all after `unled_since_`, that have left the member out.
+  std::optional<Instant> left_out_since_;
 };
 
 }  // namespace tenure::member

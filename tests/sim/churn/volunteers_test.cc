@@ -157,6 +157,35 @@ TEST_F(VolunteersTest, VoterThatWasRemovedAndAddedAgainKeepsItsDataThroughAHandO
   EXPECT_TRUE(Settles(fleet_));
 }
 
+TEST_F(VolunteersTest, VoterThatIsCutOffKeepsItsDataThroughItsShutdown) {
+  Begin(3);
+  Pod& voter = *fleet_.Voters().at(1);
+  world_.network().Isolate(*voter.node);
+  fleet_.Terminate(voter);
+  fleet_.RunFor(Fleet::kShutdownLimit);
+  EXPECT_TRUE(voter.stopped_as_member);
+}
+
+TEST_F(VolunteersTest, ForgottenVoterBecomesFreeAlthoughMostOfItsNoticesFail) {
+  Begin(4);
+  Pod& forgotten = *fleet_.Voters().at(1);
+  world_.network().Isolate(*forgotten.node);
+  fleet_.RunFor(Seconds(10));
+  for (Pod* const known : fleet_.Voters()) {
+    fleet_.Add();
+    fleet_.Terminate(*known);
+    fleet_.RunFor(Seconds(30));
+  }
+  const auto is_free = [&] { return forgotten.facts().member == ReplicaBoard::Member::kFree; };
+  for (int i = 0; i < 10 && !is_free(); ++i) {
+    world_.network().MendAll();
+    fleet_.RunFor(Seconds(3));
+    world_.network().Isolate(*forgotten.node);
+    fleet_.RunFor(Seconds(5));
+  }
+  EXPECT_TRUE(is_free());
+}
+
 TEST_F(VolunteersTest, HastyLeaverDoesNotLeaveTheLeaderWithADeadVoter) {
   Begin(5);
   const std::vector<Pod*> voters = fleet_.Voters();
