@@ -23,6 +23,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "examples/seats/seats.grpc.pb.h"
 #include "ledger.h"
 #include "tenure/awaitable.h"
@@ -220,7 +221,7 @@ absl::Status Serve(const std::string& address, const std::string& ledger) {
   builder.RegisterService(&service);
   const std::unique_ptr<grpc::Server> server = builder.BuildAndStart();
   if (server == nullptr) return absl::UnavailableError("cannot listen on " + address);
-  std::cerr << "listens on port " << port << "\n";
+  std::cerr << absl::StrCat("listens on port ", port, "\n");
 
   int received = 0;
   sigwait(&ending, &received);
