@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <deque>
 #include <fstream>
 #include <future>
 #include <memory>
@@ -216,45 +217,58 @@ TEST_P(ExposedPortTest, SilentConnectionIsEvictedToServeNewClient) {
 }
 
 // The last eighth of the connections is reserved for members, and for clients that have a session.
-TEST_P(ExposedPortTest, NearlyFullMemberRefusesNewWritersButAdmitsPeersSessionsAndStatusCalls) {
-  Member full(member_kind_, kN1, {.max_connections = 32});
-  ASSERT_OK(full.Start());
-  std::vector<std::unique_ptr<Client>> clients;
-  const auto add = [&]() -> Client& {
-    clients.push_back(std::make_unique<Client>(other_kind_, full.address()));
-    return *clients.back();
-  };
-  const auto served = [](Client& client, ClientRequest request) {
+// Each test makes one connection there, because a member notices a closed one only later.
+class NearlyFullMemberTest : public TransportPairTest {
+ protected:
+  void SetUp() override {
+    ASSERT_OK(full_.Start());
+    for (int i = 0; i < 14; ++i) ASSERT_TRUE(ServesNewClient({.id = 1}));
+  }
+  bool ServesNewClient(ClientRequest request) {
+    Client& client = clients_.emplace_back(other_kind_, full_.address());
     client.Send({std::move(request)});
     EXPECT_TRUE(
         client.log.Await([&] { return !client.replies.empty() || !client.closed.empty(); }));
     return client.closed.empty();
-  };
-  for (int i = 0; i < 28; ++i) ASSERT_TRUE(served(add(), {.id = 1}));
-
-  Client& late = add();
-  EXPECT_FALSE(served(late, {.id = 1}));
-  EXPECT_EQ(late.closed.at(0).code(), absl::StatusCode::kFailedPrecondition);
-  EXPECT_THAT(late.closed.at(0).message(), HasSubstr("no room for more clients"));
-  ASSERT_TRUE(full.log.Await([&] { return !full.notices.empty(); }));
-  EXPECT_THAT(full.Get(&Member::notices).at(0), HasSubstr("connections refused: 1;"));
-
-  // A client that waits for a leader says in its pings whether it is such a writer.
-  for (const bool reserved : {false, true}) {
-    clients.pop_back();
-    const ClientRequest ping{
-        .id = 1, .kind = RequestKind::kListen, .reserved = reserved, .forward = true};
-    EXPECT_EQ(served(add(), ping), reserved);
   }
-  clients.pop_back();
-  EXPECT_TRUE(served(add(), {.id = 1, .kind = RequestKind::kStatus}));
-  clients.pop_back();
-  EXPECT_TRUE(served(add(), {.id = 1, .kind = RequestKind::kListen, .session = 1}));
+
+  Member full_{member_kind_, kN1, {.max_connections = 16}};
+  std::deque<Client> clients_;
+};
+INSTANTIATE_TEST_SUITE_P(, NearlyFullMemberTest, AllPairs(), PairName);
+
+TEST_P(NearlyFullMemberTest, RefusesNewWriter) {
+  ASSERT_FALSE(ServesNewClient({.id = 1}));
+  const absl::Status why = clients_.back().closed.at(0);
+  EXPECT_EQ(why.code(), absl::StatusCode::kFailedPrecondition);
+  EXPECT_THAT(why.message(), HasSubstr("no room for more clients"));
+  ASSERT_TRUE(full_.log.Await([&] { return !full_.notices.empty(); }));
+  EXPECT_THAT(full_.Get(&Member::notices).at(0), HasSubstr("connections refused: 1;"));
+}
+
+// A client that waits for a leader says in its pings whether it is such a writer.
+TEST_P(NearlyFullMemberTest, RefusesPingOfNewWriter) {
+  EXPECT_FALSE(ServesNewClient({.id = 1, .kind = RequestKind::kListen, .forward = true}));
+}
+
+TEST_P(NearlyFullMemberTest, AdmitsPingOfAnotherClient) {
+  EXPECT_TRUE(
+      ServesNewClient({.id = 1, .kind = RequestKind::kListen, .reserved = true, .forward = true}));
+}
+
+TEST_P(NearlyFullMemberTest, AdmitsStatusCall) {
+  EXPECT_TRUE(ServesNewClient({.id = 1, .kind = RequestKind::kStatus}));
+}
+
+TEST_P(NearlyFullMemberTest, AdmitsSession) {
+  EXPECT_TRUE(ServesNewClient({.id = 1, .kind = RequestKind::kListen, .session = 1}));
+}
+
+TEST_P(NearlyFullMemberTest, AdmitsPeer) {
   Member n2(other_kind_, kN2);
   ASSERT_OK(n2.Start());
-  n2.SetPeers({{"n1", full.address()}});
-  // The clients that have just left can still fill the reserve for a moment.
-  SendUntilReceived(n2, full, kN2, kN1, 7);
+  n2.SetPeers({{"n1", full_.address()}});
+  SendUntilReceived(n2, full_, kN2, kN1, 7);
 }
 
 // Refused clients that stay connected must not lock out a client with a session.
