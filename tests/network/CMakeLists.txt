@@ -11,11 +11,15 @@ if(TENURE_BUILD_GRPC AND TENURE_BUILD_SQLITE AND NOT TENURE_SANITIZE)
   tenure_script_test(network_scripts.dns COMMAND python3 -B dns_test.py ${PROJECT_BINARY_DIR}/bin
     DEPS tenure_program PROCESS SLOW)
   # tests/process/released.sh runs volunteers/released_test.py, which needs the last release.
-  foreach(subject IN ITEMS churn crashes deployments moves recipes start)
+  foreach(subject IN ITEMS churn crashes moves recipes start)
     tenure_script_test(network_scripts.volunteers_${subject}
       COMMAND python3 -B volunteers/${subject}_test.py ${PROJECT_BINARY_DIR}/bin
       DEPS tenure_program replica_program PROCESS SLOW)
   endforeach()
+  # Its 24 replicas leave too little CPU for the clusters of other tests.
+  tenure_script_test(network_scripts.volunteers_deployments
+    COMMAND python3 -B volunteers/deployments_test.py ${PROJECT_BINARY_DIR}/bin
+    DEPS tenure_program replica_program PROCESS RUN_SERIAL SLOW)
   add_library(heap_meter MODULE EXCLUDE_FROM_ALL volunteers/heap_meter.cc)
   target_link_libraries(heap_meter PRIVATE tenure_build_flags Threads::Threads)
   set_target_properties(heap_meter PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
