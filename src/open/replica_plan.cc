@@ -58,7 +58,7 @@ absl::Status TakeNameOfAddress(const std::string& data, const ReplicaHost& host,
   if (!found->name.empty()) plan.name = found->name;
   if (IsListed(plan) || found->unresolved.empty()) return absl::OkStatus();
   plan.warnings.push_back(
-      {LogLevel::kWarning,
+      {LogRecord::Level::kWarning,
        plan.name,
        absl::StrCat("found no address for ", absl::StrJoin(found->unresolved, ", "),
                     ", and starts as a client. If that name is this host's, its member starts once "
@@ -229,13 +229,15 @@ absl::StatusOr<ReplicaPlan> PlanReplica(const ReplicaOptions& options, const Rep
       if (absl::Status spelt = host.CheckVariablesOfMember(options); !spelt.ok()) return spelt;
     }
     for (std::string& warning : host.VariableWarnings(options)) {
-      plan.warnings.push_back(
-          {LogLevel::kWarning, plan.name, std::move(warning), {{"event", "variable_ignored"}}});
+      plan.warnings.push_back({LogRecord::Level::kWarning,
+                               plan.name,
+                               std::move(warning),
+                               {{"event", "variable_ignored"}}});
     }
   }
   if (std::string doubt = config::DataPathWarning(member.data);
       plan.may_run_member() && !doubt.empty()) {
-    plan.warnings.push_back({LogLevel::kWarning,
+    plan.warnings.push_back({LogRecord::Level::kWarning,
                              plan.name,
                              std::move(doubt),
                              {{"event", "data_path_doubtful"}, {"path", member.data}}});

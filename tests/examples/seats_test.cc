@@ -12,6 +12,7 @@
 #include "gmock/gmock.h"
 #include "tests/examples/payments/ledger.h"
 #include "tests/process/cluster.h"
+#include "tests/support/watch.h"
 
 namespace tenure::process {
 namespace {

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "fixture.h"
+#include "machine/core.h"
 #include "tests/support/heap_bytes.h"
 
 namespace tenure::machine {
