@@ -166,6 +166,23 @@ TEST_F(VolunteersTest, VoterThatIsCutOffKeepsItsDataThroughItsShutdown) {
   EXPECT_TRUE(voter.stopped_as_member);
 }
 
+TEST_F(VolunteersTest, VoterErasesItsDataOnlyAtTheSecondNoMemberSinceItLostItsLeader) {
+  Begin(3);
+  Pod& voter = *fleet_.Voters().at(1);
+  // Plays one answer that says "no member", as a deposed leader can give it.
+  const auto member_after_one_more = [&] {
+    voter.board->Update(
+        [&](ReplicaBoard::Facts& facts) { facts.left_out_at = voter.node->loop().Now(); });
+    fleet_.RunFor(Seconds(20));
+    return voter.facts().member;
+  };
+  world_.network().Isolate(*voter.node);
+  // This one arrives before the member misses its leader.
+  ASSERT_EQ(member_after_one_more(), ReplicaBoard::Member::kInCluster);
+  ASSERT_EQ(member_after_one_more(), ReplicaBoard::Member::kInCluster);
+  EXPECT_EQ(member_after_one_more(), ReplicaBoard::Member::kFree);
+}
+
 TEST_F(VolunteersTest, ForgottenVoterBecomesFreeAlthoughMostOfItsNoticesFail) {
   Begin(4);
   Pod& forgotten = *fleet_.Voters().at(1);
