@@ -220,9 +220,12 @@ TEST_P(ExposedPortTest, SilentConnectionIsEvictedToServeNewClient) {
 // Each test makes one connection there, because a member notices a closed one only later.
 class NearlyFullMemberTest : public TransportPairTest {
  protected:
+  static constexpr int kConnections = 16;
+  static constexpr int kReserved = kConnections / 8;
+
   void SetUp() override {
     ASSERT_OK(full_.Start());
-    for (int i = 0; i < 14; ++i) ASSERT_TRUE(ServesNewClient({.id = 1}));
+    for (int i = 0; i < kConnections - kReserved; ++i) ASSERT_TRUE(ServesNewClient({.id = 1}));
   }
   bool ServesNewClient(ClientRequest request) {
     Client& client = clients_.emplace_back(other_kind_, full_.address());
@@ -232,7 +235,7 @@ class NearlyFullMemberTest : public TransportPairTest {
     return client.closed.empty();
   }
 
-  Member full_{member_kind_, kN1, {.max_connections = 16}};
+  Member full_{member_kind_, kN1, {.max_connections = kConnections}};
   std::deque<Client> clients_;
 };
 INSTANTIATE_TEST_SUITE_P(, NearlyFullMemberTest, AllPairs(), PairName);
