@@ -92,8 +92,9 @@ TEST_F(VolunteeringTest, StateOutlivesAllFirstReplicasAndEndsWithTheLastOne) {
   EXPECT_EQ(outsider.shared_value("mark").Get(kPatience).value().bytes, "kept");
   EXPECT_TRUE(guard.Valid());
   const ClusterStatus status = successor.coordinator().Status(kPatience).value();
-  EXPECT_EQ(std::ranges::find(status.limits, "key_memory_bytes", &LimitUse::name)->limit,
-            128 << 20);
+  EXPECT_EQ(
+      std::ranges::find(status.limits, std::string("key_memory_bytes"), &LimitUse::name)->limit,
+      128 << 20);
 
   const absl::Status last = successor.Shutdown(absl::Milliseconds(500));
   EXPECT_EQ(last.code(), absl::StatusCode::kUnavailable);

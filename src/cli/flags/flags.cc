@@ -147,7 +147,8 @@ std::optional<Ending> Prepare(const KnownOptions& known, std::vector<std::string
 
 // In `value set`, `--` is followed by VALUE, or by NAME and VALUE. Appends those `words` to `own`.
 bool TakeAsValue(const std::vector<std::string>& words, std::vector<std::string>& own) {
-  if (own.empty() || own[0] != "value" || !std::ranges::contains(own, "set")) return false;
+  if (own.empty() || own[0] != "value" || !std::ranges::contains(own, absl::string_view("set")))
+    return false;
   if (words.empty() || words.size() > 2) return false;
   if (words.size() == 2) own.push_back("--name=" + words.front());
   own.push_back("--value=" + words.back());
