@@ -303,6 +303,7 @@ void Attempt::Finish(Outcome outcome, std::string response, DurationArg timeout,
   if (!core_->progress->attempt.Lend()) {
     return core_->grant.core()->callbacks().Refuse(std::move(done), FinishedStatus(key()));
   }
+  if (core_->work.has_value()) core_->work->Unbind();
   // If the outcome is refused, the attempt stays open. If the Attempt handle is gone by then, the
   // callback below abandons the attempt.
   FinishAttempt abandon{scope(), key(), token(), Outcome::kAbandoned, ""};
@@ -341,9 +342,10 @@ void client_internal::StoreResult(Attempt& attempt, const absl::StatusOr<std::st
   attempt.Fail(result.status(), timeout, std::move(then));
 }
 
-absl::Status client_internal::StoreResult(Attempt& attempt,
-                                          const absl::StatusOr<std::string>& result,
-                                          absl::Duration timeout) {
+// It is never inlined into Execute, which could then reuse the addresses of thread-local variables
+// although the user's function, a fiber, has moved to another thread.
+[[gnu::noinline]] absl::Status client_internal::StoreResult(
+    Attempt& attempt, const absl::StatusOr<std::string>& result, absl::Duration timeout) {
   return tenure::Block(AttemptCore::Of(attempt),
                        [&](auto done) { StoreResult(attempt, result, timeout, std::move(done)); });
 }
@@ -632,7 +634,8 @@ absl::StatusOr<std::string> IdempotencyStore::Execute(
   }
   const std::shared_ptr<client_internal::AttemptCore> core = begun->attempt.core_;
   std::optional<client_internal::LockScope> under_lock;
-  if (!lock.empty()) under_lock.emplace(core->grant, lock, LockMode::kExclusive);
+  if (!lock.empty())
+    under_lock.emplace(client_internal::ScopedGrant{core->grant, lock, LockMode::kExclusive});
   absl::StatusOr<std::string> result = fn(begun->attempt);
   if (!result.ok() && !Stores(options, result.status())) return result;  // abandons the attempt
   const absl::Status stored =

@@ -35,6 +35,11 @@ class RunningWork {
   void BindToThisThread() {
     if (!group_->InForkedChild()) group_->work().SetThread(place_, ThisThreadNumber());
   }
+  // Call it when the release or the outcome starts. The work then ends with the cluster's answer,
+  // which needs nothing from the work's thread, so a shutdown on that thread waits for it too.
+  void Unbind() {
+    if (!group_->InForkedChild()) group_->work().SetThread(place_, 0);
+  }
   // It may be repeated. Call it without a mutex held, because it can close sessions.
   void End() {
     if (!group_->InForkedChild()) group_->work().Remove(place_);

@@ -8,6 +8,10 @@
 #include <cstdint>
 #include <utility>
 
+#include "absl/strings/string_view.h"
+#include "base/threads/thread_scope.h"
+#include "tenure/command.h"
+
 namespace tenure::client_internal {
 
 // Identifies a thread. Unlike a std::thread::id, a number is never reused. 0 means no thread.
@@ -20,11 +24,20 @@ inline ThreadNumber ThisThreadNumber() {
   return own;
 }
 
-class LockScope;
+class Grant;
+
+// `grant` holds the lock `name` in `mode`.
+struct ScopedGrant {
+  const Grant& grant;
+  absl::string_view name;
+  LockMode mode;
+};
+// Lives while a user's function runs under that grant (client/session/lock_scope.h).
+using LockScope = ThreadScope<ScopedGrant>;
 
 struct BlockedThread {
   ThreadNumber number = 0;
-  const LockScope* scope = nullptr;  // the innermost one on that thread
+  const LockScope::List* scopes = nullptr;  // null if that thread has none
 };
 
 class BlockingCaller {
@@ -33,22 +46,17 @@ class BlockingCaller {
   // request that `start` makes. Call Around() on the blocking thread, because the test kit runs
   // `start` on another thread.
   static auto Around(auto start) {
-    return [start, thread = BlockedThread{ThisThreadNumber(), innermost_}](auto done) {
-      current_ = thread;
-      start(std::move(done));
-      current_ = {};
-    };
+    return
+        [start, thread = BlockedThread{ThisThreadNumber(), LockScope::OfThisThread()}](auto done) {
+          current_ = thread;
+          start(std::move(done));
+          current_ = {};
+        };
   }
   static BlockedThread Take() { return std::exchange(current_, {}); }
-  static const LockScope* innermost_scope() { return innermost_; }
-  // Sets this thread's innermost scope, and returns the earlier one.
-  static const LockScope* ExchangeScope(const LockScope* scope) {
-    return std::exchange(innermost_, scope);
-  }
 
  private:
   static constinit inline thread_local BlockedThread current_;
-  static constinit inline thread_local const LockScope* innermost_ = nullptr;
 };
 
 }  // namespace tenure::client_internal

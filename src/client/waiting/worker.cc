@@ -3,31 +3,24 @@
 #include <utility>
 
 #include "base/require.h"
+#include "base/threads/thread_scope.h"
 
 namespace tenure::client_internal {
+namespace {
 
-// Marks a part of this thread's stack in which Stop() must not wait for a worker. Scopes nest, for
-// example if one worker's function starts another worker, which reports an error.
-class Worker::Scope {
- public:
-  // A null `worker` stands for all workers.
-  explicit Scope(const Worker* worker) : worker_(worker), outer_(std::exchange(innermost_, this)) {}
-  Scope(const Scope&) = delete;
-  ~Scope() { innermost_ = outer_; }
+// Marks a part of this thread's stack in which Stop() must not wait for a worker. Null stands for
+// all workers. Scopes nest, for example if one worker's function starts another worker, which
+// reports an error.
+using WorkerScope = ThreadScope<const Worker*>;
 
-  static bool Covers(const Worker* worker) {
-    for (const Scope* scope = innermost_; scope != nullptr; scope = scope->outer_) {
-      if (scope->worker_ == nullptr || scope->worker_ == worker) return true;
-    }
-    return false;
-  }
+bool IsInScopeOf(const Worker* worker) {
+  bool is_inside = false;
+  if (const auto* const scopes = WorkerScope::OfThisThread())
+    scopes->ForEach([&](const Worker* each) { is_inside |= each == nullptr || each == worker; });
+  return is_inside;
+}
 
- private:
-  static constinit inline thread_local const Scope* innermost_ = nullptr;
-
-  const Worker* const worker_;
-  const Scope* const outer_;
-};
+}  // namespace
 
 absl::Status Worker::StartThread(Loop& loop, absl::AnyInvocable<void() &&> main) {
   if (loop_ == nullptr) {
@@ -35,7 +28,7 @@ absl::Status Worker::StartThread(Loop& loop, absl::AnyInvocable<void() &&> main)
     joined_.emplace(loop);
   }
   return threads_.emplace_front().Start(loop, [this, main = std::move(main)]() mutable {
-    const Scope scope(this);
+    const WorkerScope scope(this);
     std::move(main)();
   });
 }
@@ -56,7 +49,7 @@ void Worker::Fail(const absl::Status& why) {
 
 void Worker::Stop(const absl::Status& why, absl::FunctionRef<void()> after_join) {
   End(why);
-  if (loop_ != nullptr && !loop_->OnLoop() && !Scope::Covers(this)) {
+  if (loop_ != nullptr && !loop_->OnLoop() && !IsInScopeOf(this)) {
     if (!is_joining_.exchange(true)) {
       for (UserThread& thread : threads_) thread.Join();
       after_join();
@@ -68,7 +61,7 @@ void Worker::Stop(const absl::Status& why, absl::FunctionRef<void()> after_join)
 }
 
 void Worker::Report(const absl::Status& error) {
-  const Scope scope(this);
+  const WorkerScope scope(this);
   reporter_.Report(error);
 }
 
@@ -79,7 +72,7 @@ absl::Status Worker::status() const {
 
 // NOLINTNEXTLINE(performance-unnecessary-value-param): a callback may destroy the caller's source
 void Worker::FireStop(std::stop_source stop) {
-  const Scope scope(nullptr);
+  const WorkerScope scope(nullptr);
   stop.request_stop();
 }
 

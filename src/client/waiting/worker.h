@@ -55,8 +55,6 @@ class Worker {
   static void FireStop(std::stop_source stop);
 
  private:
-  class Scope;
-
   ErrorReporter reporter_;
   std::stop_source ending_;
   Loop* loop_ = nullptr;           // null until a thread is started
