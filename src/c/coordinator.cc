@@ -15,6 +15,7 @@
 #include "c/call.h"
 #include "client/session/session_group.h"
 #include "config/settings.h"
+#include "tenure/errors.h"
 #include "tenure/tenure.h"
 
 namespace tenure::c {
@@ -205,7 +206,7 @@ tenure_code tenure_shutdown(tenure_coordinator* coordinator, int64_t limit_ms,
     absl::Status ended = coordinator->replica.has_value()
                              ? coordinator->replica->Shutdown(limit)
                              : coordinator->coordinator.Shutdown(limit);
-    if (!absl::IsFailedPrecondition(ended)) coordinator->log.Close();  // unless it was refused
+    if (!tenure::IsMisplacedCall(ended)) coordinator->log.Close();  // unless it was refused
     return ended;
   });
 }

@@ -138,6 +138,7 @@ tenure_code tenure_unlock_start(tenure_guard* guard, int64_t timeout_ms, tenure_
     if (!arguments.ok()) return arguments.status();
     if (absl::Status released = guard->CheckNotReleased(); !released.ok()) return released;
     return tenure_call::Start(call, [&](std::stop_token /*cancel*/, c::Done done) {
+      if (guard->work != nullptr) guard->work->Unbind();
       guard->lock.Unlock(c::DurationOf(timeout_ms),
                          [work = guard->work,
                           done = c::WithoutResult(std::move(done))](absl::Status released) mutable {

@@ -26,6 +26,7 @@ namespace {
 
 using absl::Milliseconds;
 using absl::Seconds;
+using ::testing::AllOf;
 using ::testing::HasSubstr;
 
 // What a function sees of its grant.
@@ -447,15 +448,56 @@ TEST_F(ShutdownWithWorkTest, MemberWaitsForTheWorkOfAllItsCoordinatorsAndEachOnl
   EXPECT_FALSE(running_.has_value());
 }
 
+TEST_F(ShutdownWithWorkTest, InsideExecuteItWaitsForAnOutcomeThatIsUnderWay) {
+  const LockGuard bare = *first_.coordinator.mutex("bare").Lock();
+  std::optional<absl::Status> stored;
+  const auto operation = [&](Attempt& attempt) {
+    attempt.Complete("paid", Seconds(5), [&](absl::Status status) { stored = std::move(status); });
+    EXPECT_OK(first_.coordinator.Shutdown());
+    EXPECT_EQ(stored, absl::OkStatus());
+    EXPECT_TRUE(IsFree("bare"));
+    return absl::CancelledError("it is stored already");
+  };
+  first_.coordinator.idempotency("s").Execute("w", "", operation).IgnoreError();
+  EXPECT_EQ(second_.coordinator.idempotency("s").Get("w")->response, "paid");
+}
+
+TEST_F(ShutdownWithWorkTest, InsideTheWorkOfAMembersCoordinatorItFailsToo) {
+  EXPECT_OK(member_->coordinator().mutex("w").WithLock([&] {
+    EXPECT_THAT(std::string(member_->Shutdown(Seconds(10)).message()),
+                HasSubstr("inside the work under the lock w"));
+  }));
+}
+
+class DrainTimeoutTest : public Scene {};
+
+TEST_F(DrainTimeoutTest, ErrorSaysThatTheLeadersWorkBlocksTheHandover) {
+  std::vector<std::string> errors;
+  const auto note = [&](const absl::Status& error) { errors.emplace_back(error.message()); };
+  first_.elector.emplace(first_.coordinator, "w", ElectorOptions{.on_error = note},
+                         [this](Leadership& term) { first_.Work(term); });
+  world_.RunFor(Seconds(1));
+  first_.elector->StepDown(absl::InfiniteDuration());
+  world_.RunFor(Seconds(20));
+  EXPECT_THAT(errors, ::testing::ElementsAre(AllOf(HasSubstr("the lead of w was made invalid"),
+                                                   HasSubstr("That work blocks the handover"))));
+  may_return_ = true;
+  first_.elector.reset();
+}
+
 class ShutdownOfAKindTest : public Scene, public ::testing::WithParamInterface<Kind> {};
 class ShutdownInsideWorkTest : public ShutdownOfAKindTest {};
 class LateSuccessTest : public ShutdownOfAKindTest {};
 
-TEST_P(ShutdownInsideWorkTest, ReturnsAtOnceAndKeepsTheGrant) {
+TEST_P(ShutdownInsideWorkTest, SaysAtOnceThatItHasReleasedNothingAndKeepsTheGrant) {
   ASSERT_NO_FATAL_FAILURE(Start(GetParam()));
   step_ = [this] { shut_down_ = first_.coordinator.Shutdown(Seconds(60)); };
   world_.RunFor(Seconds(1));
-  EXPECT_EQ(shut_down_, absl::OkStatus());
+  ASSERT_TRUE(shut_down_.has_value());
+  EXPECT_EQ(shut_down_->code(), absl::StatusCode::kFailedPrecondition);
+  EXPECT_THAT(std::string(shut_down_->message()),
+              AllOf(HasSubstr("has released nothing yet"), HasSubstr(GetParam().named_as)));
+  EXPECT_FALSE(IsLastingFailure(*shut_down_));
   EXPECT_FALSE(running_->valid());
   world_.RunFor(Seconds(60));
   ExpectSuccessorOnlyAfterTheReturn();

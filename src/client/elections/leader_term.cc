@@ -63,9 +63,10 @@ TimerHandle LeaderTerm::BeginDrain(absl::Duration timeout) {
   state_->NoteDrain(now, timeout);
   return loop.At(now + timeout, [weak = weak_from_this(), timeout] {
     if (const auto self = weak.lock()) {
-      self->grant_->Disown(absl::StrCat("given up, because its work went on for ",
-                                        absl::FormatDuration(timeout),
-                                        " after it was told to stop"));
+      self->grant_->Disown(absl::StrCat(
+          "made invalid, because its work went on for ", absl::FormatDuration(timeout),
+          " after it was told to stop. That work blocks the handover: the next leader begins only "
+          "when it has ended, or at the hold_limit"));
     }
   });
 }

@@ -10,8 +10,30 @@
 #include "base/threads/user_threads.h"
 #include "client/errors/answers.h"
 #include "client/session/session_core.h"
+#include "tenure/errors.h"
 
 namespace tenure::client_internal {
+namespace {
+
+std::string ListOfWork(std::vector<std::string> names) {
+  constexpr std::size_t kNamedMax = 5;
+  if (const std::size_t count = names.size(); count > kNamedMax) {
+    names.resize(kNamedMax);
+    names.push_back(absl::StrCat("and ", count - kNamedMax, " more"));
+  }
+  return absl::StrJoin(names, ", ");
+}
+
+// It counts as a transient conflict, so that an operation which returns it stores no outcome.
+absl::Status DeferredCloseStatus(std::vector<std::string> running) {
+  return WithTransientConflict(absl::FailedPreconditionError(absl::StrCat(
+      "the shutdown has released nothing yet, because it was called from inside the work under ",
+      ListOfWork(std::move(running)),
+      ". The locks are released when that work has returned, or when their leases expire if the "
+      "process exits first. Return from the work, and then shut down")));
+}
+
+}  // namespace
 
 void SessionGroup::Join(const std::shared_ptr<SessionGroup>& parent) {
   fork_check_ = parent->fork_check_;
@@ -159,13 +181,8 @@ absl::Status SessionGroup::AwaitWork(Loop& loop, absl::Duration limit) const {
   wait(limit);
   std::vector<std::string> running = work_->Describe(others);
   if (running.empty()) return absl::OkStatus();
-  constexpr std::size_t kNamedMax = 5;
-  if (const std::size_t count = running.size(); count > kNamedMax) {
-    running.resize(kNamedMax);
-    running.push_back(absl::StrCat("and ", count - kNamedMax, " more"));
-  }
   return absl::DeadlineExceededError(absl::StrCat(
-      "the work under ", absl::StrJoin(running, ", "), " has not ended within ",
+      "the work under ", ListOfWork(std::move(running)), " has not ended within ",
       absl::FormatDuration(std::max(limit, absl::ZeroDuration())),
       ", which is half of the shutdown's limit. Others must wait until it ends, or until the "
       "leases end after this process: end the work when its stop fires, or raise the limit"));
@@ -193,9 +210,9 @@ void SessionGroup::ReportLapses() {
 
 void SessionGroup::Close(const std::shared_ptr<Backend>& fallback, absl::Duration timeout,
                          StatusDone done) {
-  if (HasWork()) {
+  if (std::vector<std::string> running = work_->Describe(WorkExcept(0)); !running.empty()) {
     CloseAfterWork();
-    return std::move(done)(absl::OkStatus());
+    return std::move(done)(DeferredCloseStatus(std::move(running)));
   }
   const std::vector<Entry> entries = Entries();
   if (entries.empty()) return std::move(done)(absl::OkStatus());

@@ -126,8 +126,8 @@ class SessionGroup : public std::enable_shared_from_this<SessionGroup> {
   // Closes all sessions. `done` gets OK if the cluster confirms every end within `timeout`, and
   // otherwise the first error. Sessions whose backend is gone use `fallback`.
   //
-  // If HasWork(), this only makes all grants invalid, and `done` gets OK at once. The sessions are
-  // then renewed until that work has ended. Call EndWaits() first.
+  // If HasWork(), this only makes all grants invalid, and `done` gets kFailedPrecondition at once.
+  // The sessions are then renewed until that work has ended. Call EndWaits() and AwaitWork() first.
   void Close(const std::shared_ptr<Backend>& fallback, absl::Duration timeout, StatusDone done);
 
  private:
