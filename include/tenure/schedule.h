@@ -66,13 +66,13 @@ Schedule DailyAt(DurationArg time_of_day, absl::TimeZone zone = absl::UTCTimeZon
 //
 // The five fields are minute, hour, day of the month, month and day of the week (0 and 7 are
 // Sunday). Each is a list of values, ranges and `*`, which may also be written `?`. Months and
-// weekdays also have English names. `L` is a month's last day, and `MON#1` its first Monday. In
-// place of the fields, you can write @hourly, @daily, @midnight, @weekly, @monthly, @yearly or
-// @annually.
+// weekdays also have English names. `L` is a month's last day, and `MON#1` its first Monday. The
+// day before a `#` must be a name, because other schedulers disagree about its number. In place of
+// the fields, you can write @hourly, @daily, @midnight, @weekly, @monthly, @yearly or @annually.
 //
 // An element may have a step, as in `*/5`. `5/15` runs from 5 to the field's end, which for
-// weekdays is Saturday. A step begins again with each hour, day, month or year. So `*/90` as the
-// minute means minute 0. For a period of 90 minutes, use Every.
+// weekdays is Saturday. A step begins again with each hour, day, month or year. So a step above 60
+// for minutes, or above 24 for hours, is refused. For a period of 90 minutes, use Every.
 //
 // If one of the two day fields begins with `*`, a day must match both. Otherwise either suffices.
 //

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <limits>
 #include <utility>
 #include <vector>
 
@@ -35,9 +36,12 @@ struct CronRange {
   std::size_t min;
   std::size_t max;
   absl::Span<const absl::string_view> names = {};  // from `min` on
+  // Users read a larger step as an interval, such as */90 for 90 minutes, but it selects only the
+  // first value. In the other fields, such a step is a known way to select one value.
+  std::size_t step_max = std::numeric_limits<std::size_t>::max();
 };
-constexpr CronRange kMinutes = {"minute", 0, 59};
-constexpr CronRange kHours = {"hour", 0, 23};
+constexpr CronRange kMinutes = {.what = "minute", .min = 0, .max = 59, .step_max = 60};
+constexpr CronRange kHours = {.what = "hour", .min = 0, .max = 23, .step_max = 24};
 constexpr CronRange kDays = {"day of the month", 1, 31};
 constexpr CronRange kMonths = {"month", 1, 12, kMonthNames};
 constexpr CronRange kWeekdays = {"day of the week", 0, kSecondSunday, kWeekdayNames};
@@ -66,6 +70,12 @@ absl::StatusOr<std::size_t> ParseCronValue(absl::string_view text, const CronRan
 absl::Status AddNthWeekday(absl::string_view element, CronField& field) {
   const std::pair<absl::string_view, absl::string_view> parts =
       absl::StrSplit(element, absl::MaxSplits('#', 1));
+  if (ParseCronNumber(parts.first).has_value()) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "'", Escaped(element),
+        "' is ambiguous, because Quartz numbers Sunday as 1 and cron as 0: write the day's name "
+        "before the #, as in FRI#3"));
+  }
   const absl::StatusOr<std::size_t> weekday = ParseCronValue(parts.first, kWeekdays);
   if (!weekday.ok()) return weekday.status();
   const std::size_t week = ParseCronNumber(parts.second).value_or(0);
@@ -97,8 +107,13 @@ absl::Status AddCronElement(absl::string_view element, const CronRange& range, C
     // As in Kubernetes, 5/15 runs to the field's end, and a week ends on Saturday.
     if (!is_star && ends.size() == 1)
       last = &range == &kWeekdays ? std::max(*first, kSaturday) : range.max;
-    step = std::min(ParseCronNumber(stepped[1]).value_or(0), field.values.size());
+    step = ParseCronNumber(stepped[1]).value_or(0);
     if (step == 0) return invalid("needs a step of 1 or more");
+    if (step > range.step_max) {
+      return invalid("has a step above ", range.step_max, ", so it would not run every ", step, " ",
+                     range.what, "s: for such an interval, use Every in place of Cron");
+    }
+    step = std::min(step, field.values.size());  // so that the sum below cannot overflow
   }
   for (std::size_t value = *first; value <= *last; value += step) field.values.set(value);
   return absl::OkStatus();
