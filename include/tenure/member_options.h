@@ -135,9 +135,10 @@ struct MemberOptions {
   // For simulations: the incarnation to use if the storage has none. 0 picks a random one.
   std::uint64_t incarnation = 0;
 
-  // Called on the member's Loop with each line for the log, without a newline. The member prints
-  // nothing itself. The Loop may run on a blocking caller's thread (running_member.h). While a slow
-  // storage is opened, Member::Start itself calls this with lines of progress.
+  // Called on the member's Loop with each line for the log, without a newline. Control characters
+  // and invalid UTF-8, as in a lock's name, are escaped. The member prints nothing itself. The Loop
+  // may run on a blocking caller's thread (running_member.h). While a slow storage is opened,
+  // Member::Start itself calls this with lines of progress.
   //
   // `log`, `audit` and `on_stopped` must not block: until they return, the member sends no
   // heartbeat and answers no request. A write to standard error or to a file can block. So put the

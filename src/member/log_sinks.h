@@ -4,6 +4,7 @@
 #define TENURE_MEMBER_LOG_SINKS_H_
 
 #include "absl/strings/str_cat.h"
+#include "base/escape.h"
 #include "base/log/log_format.h"
 #include "tenure/member_options.h"
 
@@ -11,7 +12,7 @@ namespace tenure::member {
 
 inline void LogToSinks(MemberOptions& options, const LogRecord& record) {
   if (options.log && record.level != LogLevel::kDebug)
-    options.log(absl::StrCat(record.member, ": ", record.message));
+    options.log(WithControlsEscaped(absl::StrCat(record.member, ": ", record.message)));
   if (options.log_record) options.log_record(record);
 }
 

@@ -172,6 +172,16 @@ TEST_F(LogSinksTest, StoragesProgressReachesBothSinks) {
   EXPECT_THAT(cluster_.log(0), Contains("n1: checks its data: 50 %"));
 }
 
+TEST(LogToSinksTest, LineIsEscapedAndTheRecordIsNot) {
+  const LogRecord record = {.member = "n1", .message = "lock eve\x1b[2J\nn1: ready\u009b\xff"};
+  std::string line, message;
+  MemberOptions options = {.log = [&](absl::string_view text) { line = std::string(text); }};
+  options.log_record = [&](const LogRecord& raw) { message = raw.message; };
+  LogToSinks(options, record);
+  EXPECT_EQ(line, R"(n1: lock eve\u001b[2J\u000an1: ready\u009b\xff)");
+  EXPECT_EQ(message, record.message);
+}
+
 TEST_F(LogSinksTest, ManualsSinkAloneKeepsOnlyTheWarning) {
   cluster_.options().change = [this](MemberOptions& options) {
     options.log = nullptr;

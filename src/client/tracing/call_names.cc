@@ -1,9 +1,11 @@
 #include "client/tracing/call_names.h"
 
+#include <cstddef>
 #include <variant>
 
 #include "absl/strings/str_cat.h"
 #include "client/errors/describe.h"
+#include "tenure/idempotency.h"
 
 namespace tenure::client_internal {
 namespace {
@@ -53,14 +55,24 @@ absl::string_view KindOfCall(const Operation& operation) {
   return std::visit(CallKind(), operation);
 }
 
-std::string NameOfCall(const Operation& operation) {
-  const absl::string_view scope = std::visit(
-      [](const auto& one) -> absl::string_view {
-        if constexpr (requires { one.scope; }) return one.scope;
-        return "";
+CallName::CallName(const Operation& operation) : name_(NameOf(operation)) {
+  std::visit(
+      [&](const auto& one) {
+        if constexpr (requires { one.scope; }) scope_ = one.scope;
       },
       operation);
-  return absl::StrCat(scope, scope.empty() ? "" : "/", NameOf(operation));
+}
+
+std::string CallName::ForTracer() const { return InScope(name_); }
+
+std::string CallName::ForLog() const {
+  constexpr std::size_t kDigitsShown = 8;
+  return scope_.has_value() ? InScope(UniqueKey(*scope_, name_).substr(0, kDigitsShown)) : name_;
+}
+
+std::string CallName::InScope(absl::string_view name) const {
+  if (!scope_.has_value() || scope_->empty()) return std::string(name);
+  return absl::StrCat(*scope_, "/", name);
 }
 
 }  // namespace tenure::client_internal

@@ -2,6 +2,7 @@
 #ifndef TENURE_CLIENT_TRACING_CALL_NAMES_H_
 #define TENURE_CLIENT_TRACING_CALL_NAMES_H_
 
+#include <optional>
 #include <string>
 
 #include "absl/strings/string_view.h"
@@ -11,8 +12,23 @@ namespace tenure::client_internal {
 
 // CallBegin::kind, which is a literal. Empty for an operation that is neither traced nor logged.
 absl::string_view KindOfCall(const Operation& operation);
-// CallBegin::name.
-std::string NameOfCall(const Operation& operation);
+
+// The lock, election, value or idempotency key that a call is about.
+class CallName {
+ public:
+  explicit CallName(const Operation& operation);
+
+  std::string ForTracer() const;  // CallBegin::name
+  // It has the beginning of a key's UniqueKey() in place of the key, because whoever knows a key
+  // may be able to fetch its outcome.
+  std::string ForLog() const;
+
+ private:
+  std::string InScope(absl::string_view name) const;
+
+  std::optional<std::string> scope_;  // only an idempotency key has one
+  std::string name_;
+};
 
 }  // namespace tenure::client_internal
 

@@ -3,7 +3,6 @@
 #include <variant>
 
 #include "base/run_or_terminate.h"
-#include "client/tracing/call_names.h"
 #include "client/tracing/call_watch.h"
 #include "client/tracing/slow_call_line.h"
 
@@ -25,7 +24,7 @@ CallRecord::CallRecord(std::weak_ptr<CallWatch> watch, const Operation& operatio
                        Place place, bool is_logged)
     : watch_(std::move(watch)),
       kind_(KindOfCall(operation)),
-      name_(NameOfCall(operation)),
+      name_(operation),
       is_logged_(is_logged),
       place_(place),
       since_(began),
@@ -33,7 +32,8 @@ CallRecord::CallRecord(std::weak_ptr<CallWatch> watch, const Operation& operatio
 
 void CallRecord::BeginSpan(std::shared_ptr<Tracer> tracer) {
   tracer_ = std::move(tracer);
-  span_ = RunOrTerminate([this] { return tracer_->Begin({.kind = kind_, .name = name_}); });
+  span_ =
+      RunOrTerminate([this] { return tracer_->Begin({.kind = kind_, .name = name_.ForTracer()}); });
 }
 
 void CallRecord::MoveTo(Place place) {
@@ -61,7 +61,7 @@ void CallRecord::End(const absl::Status& status) noexcept {
   if (span_ != nullptr) RunOrTerminate([&] { std::exchange(span_, nullptr)->End(end); });
   const std::shared_ptr<CallWatch> watch = is_logged_ ? watch_.lock() : nullptr;
   if (watch != nullptr && watch->IsSlow(DurationOf(end)) && watch->AdmitLine())
-    watch->Log(SlowCallLine({.kind = kind_, .name = name_}, end, blocker));
+    watch->Log(SlowCallLine({.kind = kind_, .name = name_.ForLog()}, end, blocker));
 }
 
 }  // namespace tenure::client_internal

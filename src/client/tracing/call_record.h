@@ -5,7 +5,6 @@
 #include <array>
 #include <cstdint>
 #include <memory>
-#include <string>
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
@@ -13,6 +12,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "client/tracing/call_names.h"
 #include "tenure/command.h"
 #include "tenure/tracer.h"
 #include "tenure/types.h"
@@ -62,7 +62,7 @@ class CallRecord : public std::enable_shared_from_this<CallRecord> {
 
   const std::weak_ptr<CallWatch> watch_;  // weak, because it keeps the backend alive
   const absl::string_view kind_;
-  const std::string name_;
+  const CallName name_;
   const bool is_logged_;
   std::shared_ptr<Tracer> tracer_;  // outlives span_
   std::unique_ptr<Tracer::Span> span_;

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "base/digest.h"
+#include "base/escape.h"
 #include "base/text.h"
 #include "machine/codec.h"
 
@@ -143,7 +144,7 @@ void AuditLog::Write(const Line& line, std::uint64_t left_out) {
                    ",\"what\":", Field(line.what), ",\"why\":", Field(line.why));
   if (!line.result.empty()) absl::StrAppend(&json, ",\"result\":", JsonString(line.result));
   if (left_out > 0) absl::StrAppend(&json, ",\"refusals_left_out\":", left_out);
-  sink_(absl::StrCat(json, "}"));
+  sink_(WithControlsEscaped(absl::StrCat(json, "}")));
 }
 
 }  // namespace tenure::member

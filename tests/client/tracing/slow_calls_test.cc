@@ -168,7 +168,28 @@ TEST_F(SlowCallsTest, DuplicateThatWaitsForAnOutcomeGetsOneLineAndTheRunItselfNo
     return std::string("paid");
   }));
   ASSERT_TRUE(world_.RunUntil([&] { return duplicate.ready(); }, absl::Minutes(1)));
-  EXPECT_THAT(TakeLines(), ElementsAre(Has("begin", "pay/k", "3.000")));
+  EXPECT_THAT(TakeLines(),
+              ElementsAre(Has("begin", "pay/" + UniqueKey("pay", "k").substr(0, 8), "3.000")));
+}
+
+TEST_F(SlowCallsTest, NoLineHasAnIdempotencyKey) {
+  const std::string key = "anna@example.com";
+  const IdempotencyStore store = client_.idempotency("pay");
+  absl::StatusOr<Begun> begun = store.Begin(key, "f");
+  ASSERT_OK(begun);
+  net_->latency = absl::Seconds(2);
+  CutOff(Fate::kSlow);
+  EXPECT_FALSE(store.Wait(key, {.wait = absl::Seconds(3)}).ok());
+  EXPECT_OK(begun->attempt.Checkpoint("half"));
+  EXPECT_OK(begun->attempt.Complete("paid"));
+  EXPECT_OK(store.Get(key));
+  EXPECT_OK(store.Forget(key));
+  const std::vector<Line> lines = TakeLines();
+  EXPECT_EQ(lines.size(), 5u);
+  for (const Line& line : lines) {
+    EXPECT_EQ(line.at("name"), "pay/" + UniqueKey("pay", key).substr(0, 8));
+    EXPECT_THAT(line, Not(Contains(Pair(::testing::_, HasSubstr(key)))));
+  }
 }
 
 TEST_F(SlowCallsTest, BurstGetsTenLinesAndACountOfTheRest) {

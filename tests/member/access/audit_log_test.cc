@@ -66,6 +66,16 @@ TEST_F(AuditLogTest, RefusalsOfTooManyDistinctClientsAreCountedTogetherAsOthers)
   EXPECT_EQ(log_.due(), Instant::InfiniteFuture());
 }
 
+TEST_F(AuditLogTest, ControlsInAnyFieldAreEscaped) {
+  // NOLINTNEXTLINE(misc-misleading-bidirectional): the test needs that character
+  const std::string text = "a\n\x7f\u009b\u2028\u202e";
+  log_.WriteRefusal({"denied", text, text, text, text}, true);
+  ASSERT_EQ(lines_.size(), 1u);
+  for (const char* const field : {"who", "from", "what", "why"}) {
+    EXPECT_THAT(lines_[0], HasSubstr(absl::StrCat(field, R"(":"a\n\u007f\u009b\u2028\u202e")")));
+  }
+}
+
 TEST_F(AuditLogTest, EachRequestGetsOneResult) {
   const AuditLog::Source first{Requester::Kind::kConnection, 1}, second{Requester::Kind::kPort, 1};
   for (const std::uint64_t id : {1, 2, 3, 4})
