@@ -29,6 +29,7 @@ namespace {
 std::string StemOf(absl::string_view name) {
   const std::string letters =
       absl::StrReplaceAll(name, {{"-", ""}, {"ssl", "tls"}, {"certificate", "cert"}});
+  if (letters == "addr" || letters == "address") return "address";
   absl::string_view stem = letters;
   for (const char* const prefix : {"initial", "tls", "trusted"}) absl::ConsumePrefix(&stem, prefix);
   for (const char* const suffix :
@@ -51,7 +52,10 @@ bool NearlyNames(absl::string_view given, absl::string_view setting) {
   const auto is_misspelt = [](absl::string_view text, absl::string_view right) {
     return EditDistance(text, right) <= (right.size() < 4 ? 0 : right.size() < 7 ? 1 : 2);
   };
-  return is_misspelt(given, setting) || is_misspelt(StemOf(given), StemOf(setting)) ||
+  // Some names consist only of words that StemOf removes, such as "tls" and "url".
+  const std::string stem = StemOf(given), stem_of_setting = StemOf(setting);
+  const bool has_stems = !stem.empty() && !stem_of_setting.empty();
+  return is_misspelt(given, setting) || (has_stems && is_misspelt(stem, stem_of_setting)) ||
          HasWordsOf(given, setting);
 }
 

@@ -38,11 +38,13 @@ TEST(Environment, WarnsOnlyOfAVariableThatIsNearlyOneOfOurs) {
   EXPECT_THAT(warnings("TENURE_TLS_CERT_FILE"), ::testing::EndsWith("TENURE_TLS_CERT?"));
   EXPECT_THAT(warnings("TENURE_VERSION_HOLD"), ::testing::EndsWith("MACHINE_VERSION_HOLD?"));
   EXPECT_THAT(warnings("TENURE_MAX_TTL"), ::testing::EndsWith("TENURE_TTL_MAX?"));
+  for (const char* const near : {"TENURE_ADDR", "TENURE_ADRESS"})
+    EXPECT_THAT(warnings(near), ::testing::EndsWith("TENURE_ADDRESS?"));
   // Kubernetes sets some of these, and `tenure lock` others.
   for (const char* const other :
        {"TENURE_DATA", "TENURE_PORT", "TENURE_SERVICE_HOST", "TENURE_CLIENT_PORT", "TENURE_NAME",
         "TENURE_FENCING_TOKEN", "TENURE_ATTEMPT", "TENURE_SEATS", "TENURE_PARTITION",
-        "TENURE_PARTITIONS"}) {
+        "TENURE_PARTITIONS", "TENURE_URL", "TENURE_DIR", "TENURE_TLS", "TENURE_FILE"}) {
     EXPECT_EQ(warnings(other), "");
   }
 }
