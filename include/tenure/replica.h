@@ -183,7 +183,8 @@ class Replica {
   // - In memory it can be OK, because no member is left that could wait. All keys are lost, and the
   //   log warns of that.
   // - With disks, some get kUnavailable, because they take the majority away. All stored data
-  //   stays. An outcome can be stored only until the majority has left.
+  //   stays. Those members first wait for the operations that other processes were running, so that
+  //   their outcomes can be stored (Member::Leave).
   absl::Status Shutdown(
       DurationArg limit = absl::Seconds(20), absl::FunctionRef<void()> finish = [] {});
 

@@ -123,6 +123,9 @@ class Member {
   // that the member is not ready.
   // - A member with a disk waits until the others can serve without it, for at most 30 heartbeat
   //   intervals. Then it hands leadership over, even with a `limit` of zero.
+  //   If its stop ends the quorum, it first waits for the attempts at idempotency keys that other
+  //   processes were running when Leave was called, because they could not store their outcomes
+  //   afterwards. That wait ends when half of `limit` has passed, or after 10 s if that is sooner.
   // - A member in memory waits until the others have all its data. Then it gives up its vote.
   // kUnavailable: stopping now may lose data that only this member has, or takes the majority away
   // from a cluster of three or more. The message says which.

@@ -22,6 +22,10 @@ inline bool IsVoter(const ClusterStatus& status, const MemberId& id) {
   });
 }
 std::size_t CountVoters(const ClusterStatus& status);
+// Whether `id` is one of fewer than three voters, so that no quorum is possible without it.
+inline bool IsAlwaysNeeded(const MemberId& id, const ClusterStatus& status) {
+  return IsVoter(status, id) && CountVoters(status) < 3;
+}
 
 // kUnavailable if the stop of `id` leaves too few voters that answer. The message says what helps.
 absl::Status CheckMajorityWithout(const MemberId& id, const ClusterStatus& of_leader);

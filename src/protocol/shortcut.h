@@ -70,6 +70,11 @@ class Shortcut {
 
   // True once a client has had a session.
   bool is_wanted() const { return is_wanted_; }
+  // Whether the session belongs to a client in this process.
+  bool Lists(SessionId session) {
+    const std::lock_guard lock(mutex_);
+    return sessions_.contains(session);
+  }
   // The sum of CountEarly() since the last call.
   std::uint64_t PopEarlyCount() { return early_.exchange(0); }
 

@@ -25,7 +25,7 @@ tenure_test(member_test
     upkeep/state_check_test.cc reports/sick_follower_test.cc bootstrap/handshake_test.cc reports/troubles_test.cc
     bootstrap/form_order_test.cc membership/version_hold_test.cc round_trips_test.cc reports/link_check_test.cc
     actor/admission_queue_test.cc actor/search_budget_test.cc replies/early_replies_test.cc
-    volunteers/copy_time_test.cc volunteers/policy_test.cc
+    volunteers/copy_time_test.cc volunteers/policy_test.cc running_attempts_test.cc
   DEPS tenure_local tenure_member tenure_machine tenure_storage tenure_testing tenure_transport
   MAIN NO_THREADS SHARDS 8
   # These cases run for hours of virtual time, try many seeds, or move much data.

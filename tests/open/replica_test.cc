@@ -418,6 +418,30 @@ TEST_F(ReplicaTest, ShutdownFailsTheProbeFirstHandsOverTheLeadAndSaysWhenItTakes
               HasSubstr("the stop of r1 takes the majority away"));
 }
 
+TEST_F(ReplicaTest, ShutdownOfTheOnlyVoterWaitsForTheAttemptOfAnotherReplicaButNotForItsOwn) {
+  on_disk_ = true;
+  for (const int i : {0, 1}) Start(i, Options(i, /*members=*/1));
+  AwaitWell(0);
+  absl::StatusOr<Begun> other = replicas_[1].coordinator().idempotency("s").Begin("other", "");
+  ASSERT_OK(other);
+  std::thread completes([&] {
+    EXPECT_TRUE(Eventually([&] { return Logged("waits for running operations"); }));
+    EXPECT_OK(other->attempt.Complete("paid"));
+  });
+  EXPECT_OK(replicas_[0].Shutdown(kPatience));
+  completes.join();
+
+  replicas_.clear();
+  log_.clear();
+  Start(0, Options(0, /*members=*/1));
+  AwaitWell(0);
+  const auto shuts_down = [&](Attempt& /*attempt*/) { return replicas_[0].Shutdown(kPatience); };
+  EXPECT_THAT(
+      replicas_[0].coordinator().idempotency("s").Execute("own", "", shuts_down).status().message(),
+      HasSubstr("has released nothing yet"));
+  EXPECT_FALSE(Logged("waits for running operations"));
+}
+
 TEST_F(ReplicaTest, MemberWithOutdatedDataStartsOverWithinTheReplica) {
   on_disk_ = true;
   StartThree();

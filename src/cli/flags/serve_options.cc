@@ -161,8 +161,10 @@ std::vector<config::Setting> ServeSettings(ServeOptions& options) {
        {"log-format", ChoiceField(options.log_format, "FORMAT", kLogFormatNames),
         "The format of the log on standard error: text, or json for one object a line"},
        {"leave-timeout", config::DurationField(options.leave_timeout),
-        "In memory: how long to wait at most, after SIGTERM, until the other members have all of "
-        "this member's data"},
+        "How long to wait at most after SIGTERM. A member in memory waits until the others have "
+        "all "
+        "its data. A member with a disk whose stop ends the quorum waits up to half as long for "
+        "running operations"},
        {"final-status", config::NumberField(options.final_status, "STATUS", 1, 255),
         "The exit status if a restart cannot help: the cluster removed this member, its data is "
         "damaged, or its program is too old"},

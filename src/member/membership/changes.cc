@@ -309,7 +309,14 @@ void Changes::OnTransferEnded(bool still_leads) {
   }
 }
 
-void Changes::OnLeader() {
+void Changes::OnLeader(const MemberId& leader) {
+  const std::string predecessor = std::exchange(last_leader_, leader.name);
+  if (leader == self()) {
+    // The predecessor may have allowed its own stop, and handed over for that reason. It then still
+    // answers for a moment, so it must not count as a voter that stays.
+    if (!predecessor.empty() && predecessor != leader.name) paused_[predecessor] = Now();
+    return;
+  }
   std::deque<PendingChange> changes = std::exchange(changes_, {});
   for (PendingChange& change : changes) {
     if (change.change.action == MemberAction::kTransfer ||

@@ -46,7 +46,7 @@ class Changes final : private Part {
   // transfer has failed.
   void HandOver(absl::AnyInvocable<void(absl::Status) &&> done);
   void OnTransferEnded(bool still_leads);
-  void OnLeader();  // call when another member has become the leader
+  void OnLeader(const MemberId& leader);  // call when any member has become the leader
 
   // Lets this member stop at once if the cluster has removed it. True if `request` was its request
   // to leave or pause, and is answered.
@@ -100,8 +100,9 @@ class Changes final : private Part {
   // The members that have asked to leave, and when each first asked. They are not promoted to
   // voters again.
   std::map<MemberId, Instant> leaving_;
-  // By name: when this leader last allowed a member with a disk to stop.
+  // By name: when this leader last allowed a member with a disk to stop, or took over from it.
   std::map<std::string, Instant> paused_;
+  std::string last_leader_;
   std::vector<absl::AnyInvocable<void(absl::Status) &&>> handovers_;
 };
 

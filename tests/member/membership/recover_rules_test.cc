@@ -68,7 +68,7 @@ TEST_F(DisasterRecoveryRules, SucceedsAlsoIfAnotherMemberLeadsTheNewCluster) {
   const auto asked = BeginAlone(n1);
   ASSERT_EQ(n1.Outcome(asked), "waits");
   n1.HearLeader("n2");
-  n1.changes.OnLeader();
+  n1.changes.OnLeader({.name = "n2"});
   EXPECT_EQ(n1.Outcome(asked), "done");
   EXPECT_EQ(n1.Outcome(AskWithoutTheOthers(n1)), "done");
 }
