@@ -72,7 +72,8 @@ TEST_F(AuditLogTest, ControlsInAnyFieldAreEscaped) {
   log_.WriteRefusal({"denied", text, text, text, text}, true);
   ASSERT_EQ(lines_.size(), 1u);
   for (const char* const field : {"who", "from", "what", "why"}) {
-    EXPECT_THAT(lines_[0], HasSubstr(absl::StrCat(field, R"(":"a\n\u007f\u009b\u2028\u202e")")));
+    EXPECT_THAT(lines_[0],
+                HasSubstr(absl::StrCat(field, R"(":"a\u000a\u007f\u009b\u2028\u202e")")));
   }
 }
 
