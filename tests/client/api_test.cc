@@ -88,13 +88,16 @@ TEST(ErrorsTest, StatusCarriesADeadlockCycle) {
   EXPECT_TRUE(DeadlockOf(status).empty());
 }
 
-TEST(FencingTest, GateRefusesZeroAndTokensBelowTheHighestSeen) {
+TEST(FencingTest, NewGateRefusesTheTokenOfAnEmptyGuard) {
+  EXPECT_TRUE(IsOwnershipLost(FencingGate().Admit(LockGuard().token())));
+}
+
+TEST(FencingTest, GateRefusesTokensBelowTheHighestSeen) {
   FencingGate gate(10);
   EXPECT_FALSE(gate.Admit(9).ok());
   EXPECT_OK(gate.Admit(10));
   EXPECT_OK(gate.Admit(11));
   EXPECT_FALSE(gate.Admit(10).ok());
-  EXPECT_FALSE(gate.Admit(0).ok());
   EXPECT_EQ(gate.seen(), 11u);
 }
 

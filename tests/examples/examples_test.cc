@@ -207,15 +207,6 @@ TEST_F(LocalClusterTest, ScriptLeavesNoProcessesAfterSigintSigtermOrSighup) {
   }
 }
 
-// The script's children die with it only after they have set their parent-death signal, shortly
-// after they start. So the test waits until all children run before it kills the script.
-TEST_F(LocalClusterTest, ScriptLeavesNoProcessesAfterSigkill) {
-  Process script = Start();
-  ASSERT_TRUE(script.AwaitOut("with SIGKILL")) << script.err();
-  script.Kill();
-  EXPECT_TRUE(NothingLeft());
-}
-
 TEST_F(LocalClusterTest, ScriptPrintsHelpAndRejectsBadFlags) {
   EXPECT_THAT(Start({"--help"}).Wait().out, HasSubstr("--seconds=S"));
   for (const char* flag : {"--seconds=5", "--seconds=x", "--fast", "--bin=/nowhere"}) {

@@ -53,7 +53,8 @@ class CallScene {
     EXPECT_EQ(call_->stage, stage);
   }
 
-  // Returns the call's stage and caller after the event, and then the actions.
+  // Returns the call's stage after the event, the state of its caller, and the CallActions that the
+  // session must then carry out. An action "pass-..." says what the caller's callback gets.
   std::string On(Event event) { return Describe(Apply(event)); }
   // Starts the oldest cancel or release that an event has asked for, and answers it.
   std::string AnswerUndo(absl::StatusOr<Reply> answer) {
@@ -121,10 +122,9 @@ class CallScene {
                                     "queued", "cancelling", "done"};
     constexpr std::array kCallers = {"waiting", "wants-grant", "awaits-undo", "answered"};
     constexpr std::array kTimers = {"", "shared-timer", "backlog-timer", "own-timer", "undo-timer"};
-    constexpr std::array kAnswers = {"", "answer", "fail", "give-up"};
-    std::vector<std::string> words = {kStages.at(static_cast<std::size_t>(call_->stage)),
-                                      kCallers.at(static_cast<std::size_t>(call_->caller)),
-                                      kTimers.at(static_cast<std::size_t>(actions.timer)),
+    constexpr std::array kAnswers = {"", "pass-answer", "pass-local-error",
+                                     "pass-timeout-or-cancel"};
+    std::vector<std::string> words = {kTimers.at(static_cast<std::size_t>(actions.timer)),
                                       actions.send ? "send" : "",
                                       actions.end_session.ok() ? "" : "end-session"};
     for (const CallPtr& undo : actions.start) {
@@ -137,7 +137,9 @@ class CallScene {
     EXPECT_EQ(actions.answered,
               actions.answer == CallActions::Answer::kNone ? nullptr : call_.get());
     std::erase(words, "");
-    return absl::StrJoin(words, " ");
+    return absl::StrCat("stage ", kStages.at(static_cast<std::size_t>(call_->stage)), ", caller ",
+                        kCallers.at(static_cast<std::size_t>(call_->caller)),
+                        words.empty() ? "" : ", then ", absl::StrJoin(words, " "));
   }
 
   CallTable table_{4};
@@ -177,63 +179,73 @@ TEST(CallTableDeathTest, EachEventInEachStageOfAWait) {
   ExpectTransitions(
       /*is_wait=*/true, {kNew, kBehindName, kBacklog, kSent, kQueued, kCancelling, kDone},
       {
-          {kNew, On::kStart, "sent waiting send"},
-          {kNew, On::kRefuse, "done answered fail"},
-          {kNew, On::kSessionEnd, "new waiting"},
+          {kNew, On::kStart, "stage sent, caller waiting, then send"},
+          {kNew, On::kRefuse, "stage done, caller answered, then pass-local-error"},
+          {kNew, On::kSessionEnd, "stage new, caller waiting"},
 
-          {kBehindName, On::kTimeout, "done answered give-up"},
-          {kBehindName, On::kSilentTimeout, "done answered give-up"},
-          {kBehindName, On::kStop, "done answered give-up"},
-          {kBehindName, On::kSessionEnd, "done answered fail"},
+          {kBehindName, On::kTimeout, "stage done, caller answered, then pass-timeout-or-cancel"},
+          {kBehindName, On::kSilentTimeout,
+           "stage done, caller answered, then pass-timeout-or-cancel"},
+          {kBehindName, On::kStop, "stage done, caller answered, then pass-timeout-or-cancel"},
+          {kBehindName, On::kSessionEnd, "stage done, caller answered, then pass-local-error"},
 
-          {kBacklog, On::kTurn, "sent waiting send"},
-          {kBacklog, On::kTimeout, "done answered send-backlog give-up"},
-          {kBacklog, On::kSilentTimeout, "done answered send-backlog give-up"},
-          {kBacklog, On::kStop, "done answered send-backlog give-up"},
-          {kBacklog, On::kSessionEnd, "done answered fail"},
+          {kBacklog, On::kTurn, "stage sent, caller waiting, then send"},
+          {kBacklog, On::kTimeout,
+           "stage done, caller answered, then send-backlog pass-timeout-or-cancel"},
+          {kBacklog, On::kSilentTimeout,
+           "stage done, caller answered, then send-backlog pass-timeout-or-cancel"},
+          {kBacklog, On::kStop,
+           "stage done, caller answered, then send-backlog pass-timeout-or-cancel"},
+          {kBacklog, On::kSessionEnd, "stage done, caller answered, then pass-local-error"},
 
-          {kSent, On::kTimeout, "cancelling wants-grant undo-timer cancel"},
-          {kSent, On::kSilentTimeout, "cancelling answered cancel give-up"},
-          {kSent, On::kStop, "cancelling awaits-undo undo-timer cancel"},
-          {kSent, On::kReply, "done answered answer"},
-          {kSent, On::kQueuedReply, "queued waiting own-timer"},
-          {kSent, On::kSessionEndedReply, "done answered end-session answer"},
-          {kSent, On::kRefusal, "done answered answer"},
-          {kSent, On::kDoubt, "cancelling answered cancel answer"},
-          {kSent, On::kGrantEvent, "done answered answer"},
-          {kSent, On::kPostponed, "sent waiting"},
-          {kSent, On::kSessionEnd, "done answered fail"},
+          {kSent, On::kTimeout, "stage cancelling, caller wants-grant, then undo-timer cancel"},
+          {kSent, On::kSilentTimeout,
+           "stage cancelling, caller answered, then cancel pass-timeout-or-cancel"},
+          {kSent, On::kStop, "stage cancelling, caller awaits-undo, then undo-timer cancel"},
+          {kSent, On::kReply, "stage done, caller answered, then pass-answer"},
+          {kSent, On::kQueuedReply, "stage queued, caller waiting, then own-timer"},
+          {kSent, On::kSessionEndedReply,
+           "stage done, caller answered, then end-session pass-answer"},
+          {kSent, On::kRefusal, "stage done, caller answered, then pass-answer"},
+          {kSent, On::kDoubt, "stage cancelling, caller answered, then cancel pass-answer"},
+          {kSent, On::kGrantEvent, "stage done, caller answered, then pass-answer"},
+          {kSent, On::kPostponed, "stage sent, caller waiting"},
+          {kSent, On::kSessionEnd, "stage done, caller answered, then pass-local-error"},
 
-          {kQueued, On::kTimeout, "cancelling wants-grant undo-timer cancel"},
-          {kQueued, On::kSilentTimeout, "cancelling answered cancel give-up"},
-          {kQueued, On::kStop, "cancelling awaits-undo undo-timer cancel"},
-          {kQueued, On::kGrantEvent, "done answered answer"},
-          {kQueued, On::kPostponed, "queued waiting"},
-          {kQueued, On::kSessionEnd, "done answered fail"},
+          {kQueued, On::kTimeout, "stage cancelling, caller wants-grant, then undo-timer cancel"},
+          {kQueued, On::kSilentTimeout,
+           "stage cancelling, caller answered, then cancel pass-timeout-or-cancel"},
+          {kQueued, On::kStop, "stage cancelling, caller awaits-undo, then undo-timer cancel"},
+          {kQueued, On::kGrantEvent, "stage done, caller answered, then pass-answer"},
+          {kQueued, On::kPostponed, "stage queued, caller waiting"},
+          {kQueued, On::kSessionEnd, "stage done, caller answered, then pass-local-error"},
 
-          {kCancelling, On::kTimeout, "cancelling wants-grant"},
-          {kCancelling, On::kSilentTimeout, "cancelling wants-grant"},
-          {kCancelling, On::kStop, "cancelling awaits-undo"},
-          {kCancelling, On::kUndoOverdue, "cancelling answered give-up"},
-          {kCancelling, On::kReply, "cancelling answered answer"},
-          {kCancelling, On::kQueuedReply, "cancelling wants-grant"},
-          {kCancelling, On::kSessionEndedReply, "cancelling wants-grant end-session"},
-          {kCancelling, On::kRefusal, "cancelling wants-grant"},
-          {kCancelling, On::kDoubt, "cancelling wants-grant"},
-          {kCancelling, On::kGrantEvent, "cancelling answered answer"},
-          {kCancelling, On::kPostponed, "cancelling wants-grant"},
-          {kCancelling, On::kSessionEnd, "done wants-grant"},  // its cancel's end answers it
+          {kCancelling, On::kTimeout, "stage cancelling, caller wants-grant"},
+          {kCancelling, On::kSilentTimeout, "stage cancelling, caller wants-grant"},
+          {kCancelling, On::kStop, "stage cancelling, caller awaits-undo"},
+          {kCancelling, On::kUndoOverdue,
+           "stage cancelling, caller answered, then pass-timeout-or-cancel"},
+          {kCancelling, On::kReply, "stage cancelling, caller answered, then pass-answer"},
+          {kCancelling, On::kQueuedReply, "stage cancelling, caller wants-grant"},
+          {kCancelling, On::kSessionEndedReply,
+           "stage cancelling, caller wants-grant, then end-session"},
+          {kCancelling, On::kRefusal, "stage cancelling, caller wants-grant"},
+          {kCancelling, On::kDoubt, "stage cancelling, caller wants-grant"},
+          {kCancelling, On::kGrantEvent, "stage cancelling, caller answered, then pass-answer"},
+          {kCancelling, On::kPostponed, "stage cancelling, caller wants-grant"},
+          {kCancelling, On::kSessionEnd,
+           "stage done, caller wants-grant"},  // its cancel's end answers it
 
-          {kDone, On::kTimeout, "done answered"},
-          {kDone, On::kSilentTimeout, "done answered"},
-          {kDone, On::kStop, "done answered"},
-          {kDone, On::kUndoOverdue, "done answered"},
-          {kDone, On::kReply, "done answered"},
-          {kDone, On::kQueuedReply, "done answered"},
-          {kDone, On::kSessionEndedReply, "done answered end-session"},
-          {kDone, On::kRefusal, "done answered"},
-          {kDone, On::kDoubt, "done answered"},
-          {kDone, On::kSessionEnd, "done answered"},
+          {kDone, On::kTimeout, "stage done, caller answered"},
+          {kDone, On::kSilentTimeout, "stage done, caller answered"},
+          {kDone, On::kStop, "stage done, caller answered"},
+          {kDone, On::kUndoOverdue, "stage done, caller answered"},
+          {kDone, On::kReply, "stage done, caller answered"},
+          {kDone, On::kQueuedReply, "stage done, caller answered"},
+          {kDone, On::kSessionEndedReply, "stage done, caller answered, then end-session"},
+          {kDone, On::kRefusal, "stage done, caller answered"},
+          {kDone, On::kDoubt, "stage done, caller answered"},
+          {kDone, On::kSessionEnd, "stage done, caller answered"},
       });
 }
 
@@ -241,45 +253,51 @@ TEST(CallTableDeathTest, EachEventInEachStageOfAWait) {
 TEST(CallTableDeathTest, EachEventInEachStageOfAChange) {
   using enum Stage;
   using On = CallScene;
-  ExpectTransitions(/*is_wait=*/false, {kNew, kBehindName, kBacklog, kSent, kDone},
-                    {
-                        {kNew, On::kStart, "sent waiting send"},
-                        {kNew, On::kRefuse, "done answered fail"},
-                        {kNew, On::kSessionEnd, "new waiting"},
+  ExpectTransitions(
+      /*is_wait=*/false, {kNew, kBehindName, kBacklog, kSent, kDone},
+      {
+          {kNew, On::kStart, "stage sent, caller waiting, then send"},
+          {kNew, On::kRefuse, "stage done, caller answered, then pass-local-error"},
+          {kNew, On::kSessionEnd, "stage new, caller waiting"},
 
-                        {kBehindName, On::kTimeout, "behind answered give-up"},
-                        {kBehindName, On::kSilentTimeout, "behind answered give-up"},
-                        {kBehindName, On::kStop, "behind answered give-up"},
-                        {kBehindName, On::kSessionEnd, "done answered send fail"},
+          {kBehindName, On::kTimeout, "stage behind, caller answered, then pass-timeout-or-cancel"},
+          {kBehindName, On::kSilentTimeout,
+           "stage behind, caller answered, then pass-timeout-or-cancel"},
+          {kBehindName, On::kStop, "stage behind, caller answered, then pass-timeout-or-cancel"},
+          {kBehindName, On::kSessionEnd, "stage done, caller answered, then send pass-local-error"},
 
-                        {kBacklog, On::kTurn, "sent waiting send"},
-                        {kBacklog, On::kTimeout, "backlog answered send-backlog give-up"},
-                        {kBacklog, On::kSilentTimeout, "backlog answered send-backlog give-up"},
-                        {kBacklog, On::kStop, "backlog answered send-backlog give-up"},
-                        {kBacklog, On::kSessionEnd, "done answered fail"},
+          {kBacklog, On::kTurn, "stage sent, caller waiting, then send"},
+          {kBacklog, On::kTimeout,
+           "stage backlog, caller answered, then send-backlog pass-timeout-or-cancel"},
+          {kBacklog, On::kSilentTimeout,
+           "stage backlog, caller answered, then send-backlog pass-timeout-or-cancel"},
+          {kBacklog, On::kStop,
+           "stage backlog, caller answered, then send-backlog pass-timeout-or-cancel"},
+          {kBacklog, On::kSessionEnd, "stage done, caller answered, then pass-local-error"},
 
-                        {kSent, On::kTimeout, "sent answered give-up"},
-                        {kSent, On::kSilentTimeout, "sent answered give-up"},
-                        {kSent, On::kStop, "sent answered give-up"},
-                        {kSent, On::kReply, "done answered answer"},
-                        {kSent, On::kQueuedReply, "done answered answer"},
-                        {kSent, On::kSessionEndedReply, "done answered end-session answer"},
-                        {kSent, On::kRefusal, "done answered answer"},
-                        {kSent, On::kDoubt, "done answered answer"},
-                        {kSent, On::kPostponed, "sent waiting"},
-                        {kSent, On::kSessionEnd, "done answered fail"},
+          {kSent, On::kTimeout, "stage sent, caller answered, then pass-timeout-or-cancel"},
+          {kSent, On::kSilentTimeout, "stage sent, caller answered, then pass-timeout-or-cancel"},
+          {kSent, On::kStop, "stage sent, caller answered, then pass-timeout-or-cancel"},
+          {kSent, On::kReply, "stage done, caller answered, then pass-answer"},
+          {kSent, On::kQueuedReply, "stage done, caller answered, then pass-answer"},
+          {kSent, On::kSessionEndedReply,
+           "stage done, caller answered, then end-session pass-answer"},
+          {kSent, On::kRefusal, "stage done, caller answered, then pass-answer"},
+          {kSent, On::kDoubt, "stage done, caller answered, then pass-answer"},
+          {kSent, On::kPostponed, "stage sent, caller waiting"},
+          {kSent, On::kSessionEnd, "stage done, caller answered, then pass-local-error"},
 
-                        {kDone, On::kTimeout, "done answered"},
-                        {kDone, On::kSilentTimeout, "done answered"},
-                        {kDone, On::kStop, "done answered"},
-                        {kDone, On::kUndoOverdue, "done answered"},
-                        {kDone, On::kReply, "done answered"},
-                        {kDone, On::kQueuedReply, "done answered"},
-                        {kDone, On::kSessionEndedReply, "done answered end-session"},
-                        {kDone, On::kRefusal, "done answered"},
-                        {kDone, On::kDoubt, "done answered"},
-                        {kDone, On::kSessionEnd, "done answered"},
-                    });
+          {kDone, On::kTimeout, "stage done, caller answered"},
+          {kDone, On::kSilentTimeout, "stage done, caller answered"},
+          {kDone, On::kStop, "stage done, caller answered"},
+          {kDone, On::kUndoOverdue, "stage done, caller answered"},
+          {kDone, On::kReply, "stage done, caller answered"},
+          {kDone, On::kQueuedReply, "stage done, caller answered"},
+          {kDone, On::kSessionEndedReply, "stage done, caller answered, then end-session"},
+          {kDone, On::kRefusal, "stage done, caller answered"},
+          {kDone, On::kDoubt, "stage done, caller answered"},
+          {kDone, On::kSessionEnd, "stage done, caller answered"},
+      });
 }
 
 TEST(CallTableTest, WriteInTheBacklogIsDroppedAtItsTimeoutAndFreesItsName) {
@@ -320,46 +338,49 @@ TEST(CallTableTest, WriteThatIsOverdueAtItsTurnTimesOutAfterItsSessionHasEnded) 
 
 TEST(CallTableTest, CallerThatTimedOutGetsItsErrorWithTheCancelsAnswer) {
   CallScene scene(/*is_wait=*/true, Stage::kCancelling);
-  EXPECT_EQ(scene.AnswerUndo(Reply()), "done answered give-up");
+  EXPECT_EQ(scene.AnswerUndo(Reply()), "stage done, caller answered, then pass-timeout-or-cancel");
   EXPECT_EQ(scene.finished_through(), 2u);
 }
 
 TEST(CallTableTest, CallerThatTimedOutGetsAGrantThatTheCancelReports) {
   CallScene scene(/*is_wait=*/true, Stage::kCancelling);
-  EXPECT_EQ(scene.AnswerUndo(CallScene::Granted()), "done answered answer");
+  EXPECT_EQ(scene.AnswerUndo(CallScene::Granted()),
+            "stage done, caller answered, then pass-answer");
 }
 
 TEST(CallTableTest, CallerThatStoppedGetsItsErrorOnlyAfterTheLateGrantIsReleased) {
   CallScene scene(/*is_wait=*/true, Stage::kCancelling);
   scene.On(CallScene::kStop);
-  EXPECT_EQ(scene.AnswerUndo(CallScene::Granted()), "done awaits-undo release");
-  EXPECT_EQ(scene.AnswerUndo(Reply()), "done answered give-up");
+  EXPECT_EQ(scene.AnswerUndo(CallScene::Granted()), "stage done, caller awaits-undo, then release");
+  EXPECT_EQ(scene.AnswerUndo(Reply()), "stage done, caller answered, then pass-timeout-or-cancel");
 }
 
 TEST(CallTableTest, GrantThatIsReportedThreeTimesIsReleasedOnce) {
   CallScene scene(/*is_wait=*/true, Stage::kCancelling);
   scene.On(CallScene::kUndoOverdue);
-  EXPECT_EQ(scene.On(CallScene::kGrantEvent), "cancelling answered release");
-  EXPECT_EQ(scene.On(CallScene::kReply), "cancelling answered");
-  EXPECT_EQ(scene.AnswerUndo(CallScene::Granted()), "done answered");
+  EXPECT_EQ(scene.On(CallScene::kGrantEvent), "stage cancelling, caller answered, then release");
+  EXPECT_EQ(scene.On(CallScene::kReply), "stage cancelling, caller answered");
+  EXPECT_EQ(scene.AnswerUndo(CallScene::Granted()), "stage done, caller answered");
 }
 
 TEST(CallTableTest, GrantThatTheCallerHasIsNotReleasedAtItsNextReport) {
   CallScene scene(/*is_wait=*/true, Stage::kCancelling);
-  EXPECT_EQ(scene.On(CallScene::kGrantEvent), "cancelling answered answer");
-  EXPECT_EQ(scene.AnswerUndo(CallScene::Granted()), "done answered");
+  EXPECT_EQ(scene.On(CallScene::kGrantEvent),
+            "stage cancelling, caller answered, then pass-answer");
+  EXPECT_EQ(scene.AnswerUndo(CallScene::Granted()), "stage done, caller answered");
 }
 
-TEST(CallTableTest, RefusedCancelAnswersTheCaller) {
+// The wait has timed out, and its caller waits for the cancel's answer, which will never come.
+TEST(CallTableTest, CallerGetsItsTimeoutAtOnceIfTheCancelIsRefused) {
   CallScene scene(/*is_wait=*/true, Stage::kCancelling);
-  EXPECT_EQ(scene.RefuseUndo(), "cancelling answered give-up");
+  EXPECT_EQ(scene.RefuseUndo(), "stage cancelling, caller answered, then pass-timeout-or-cancel");
 }
 
 TEST(CallTableTest, WaitLeavesTheWindowOnceTheBackendHasGivenUpItAndItsCancel) {
   CallScene scene(/*is_wait=*/true, Stage::kSent);
   scene.On(CallScene::kDoubt);
   EXPECT_EQ(scene.finished_through(), 0u);
-  EXPECT_EQ(scene.AnswerUndo(absl::UnknownError("reset")), "cancelling answered");
+  EXPECT_EQ(scene.AnswerUndo(absl::UnknownError("reset")), "stage cancelling, caller answered");
   EXPECT_EQ(scene.finished_through(), 2u);
 }
 

@@ -95,6 +95,7 @@ TEST_F(MemberStatusTest, NamesRecoverIfOneVoterIsDownAndHalfAreLost) {
   Pass(3000);
   for (const int lost : {2, 4}) Hear(Id(lost, 2), Lost{Id(lost)});
   EXPECT_THAT(Status().message, HasSubstr("n1 cannot reach n3. Do not stop n1"));
+  EXPECT_THAT(Status().message, HasSubstr("tenure member recover n1"));
 }
 
 TEST_F(MemberStatusTest, WarnsUntilAChangeOfMembersIsCommitted) {

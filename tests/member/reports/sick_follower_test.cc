@@ -121,7 +121,7 @@ TEST_P(SickFollower, LeaderThatNoQuorumConfirmsIsNotReady) {
   DelayAnswers(sick_, 1300);
   world_.RunFor(absl::Seconds(5));
   cluster_.Isolate(leader_, true);
-  EXPECT_NE(WhyNotReady(StatusWithin(absl::Seconds(10), leader_)), "");
+  EXPECT_EQ(WhyNotReady(StatusWithin(absl::Seconds(10), leader_)), "no leader is known");
 }
 
 }  // namespace
