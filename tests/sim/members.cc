@@ -143,9 +143,10 @@ bool Members::outdated(int i) const {
   if (!scene_.plan.On(Fault::kMove) || !running(i)) return false;
   if (members_[i]->list_ == list(members_[i]->listed()) || !Status(i).cluster.empty()) return false;
   // If a cluster exists, its members may already count this one as a voter. So it may be restarted
-  // with the new list only if that is safe.
+  // with the new list only if that is safe. A cluster also exists while it is only on a disk.
   for (int other = 0; other < size(); ++other) {
-    if (running(other) && !Status(other).cluster.empty()) return MayKill(i);
+    const bool runs_in_cluster = running(other) && !Status(other).cluster.empty();
+    if (runs_in_cluster || !members_[other]->loses_data_on_kill()) return MayKill(i);
   }
   return true;
 }
