@@ -430,6 +430,9 @@ bool Run::SlowPhase() {
   const Plan& plan = scene_.plan;
   const Slowness& slow = plan.slowness;
   if (!slow.any()) return true;
+  // A holder whose clocks stood still or went back renews too late, and does not know that. So this
+  // phase begins only when each lease has been renewed with right clocks, or has ended.
+  if (plan.wild_clocks && !RunFor(plan.ttl_max + faults_.MaxClockSetback())) return false;
   if (!AwaitAll()) return false;
   scene_.timeline.Log("the slow time begins");
   const auto set_syncs = [this](absl::Duration min, absl::Duration max) {
