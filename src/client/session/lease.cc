@@ -34,7 +34,9 @@ void Lease::Renewed(std::uint64_t attempt, std::int64_t ttl_ns, Instant now) {
   const auto it = std::ranges::find_if(unanswered_,
                                        [attempt](const Attempt& a) { return a.number == attempt; });
   if (it == unanswered_.end()) return;  // a later attempt was already answered
-  basis_ = it->sent;
+  // If a clock has stepped back before the renewal and forward since, the renewal seems older than
+  // the lease that it extends. The earlier basis is as safe as if this answer had been lost.
+  if (now.HolderElapsedNs(it->sent) <= now.HolderElapsedNs(basis_)) basis_ = it->sent;
   ttl_ns_ = ttl_ns;
   length_ns_ = LengthNs(ttl_ns);
   unanswered_.erase(unanswered_.begin(), it + 1);

@@ -49,6 +49,17 @@ TEST(LeaseTest, OutOfOrderAnswerDoesNotShortenTheLease) {
   EXPECT_EQ(lease.RemainingNs(At(5)), 10 * kSecond);
 }
 
+TEST(LeaseTest, AnswerDoesNotShortenTheLeaseAfterAClockHasSteppedBackAndForth) {
+  Lease lease(0);
+  lease.Begin(At(100), 10 * kSecond);
+  const std::uint64_t attempt =
+      lease.NewAttempt(Instant::FromReadings(92 * kSecond, 103 * kSecond));
+  lease.Renewed(attempt, 10 * kSecond, At(104));
+  EXPECT_EQ(lease.RemainingNs(At(104)), 6 * kSecond);
+  lease.Renewed(lease.NewAttempt(At(105)), 10 * kSecond, At(106));
+  EXPECT_EQ(lease.RemainingNs(At(106)), 9 * kSecond);
+}
+
 TEST_F(ClientTest, L5_SuspendLongerThanTheTtlExpiresTheSession) {
   const Session session = Open();
   ASSERT_TRUE(session.Valid());
