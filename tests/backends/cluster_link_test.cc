@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -365,6 +366,101 @@ TEST_F(ClusterLinkTest, OpenConnectionToTheEarlierClusterEndsWhenTheClientTakesA
   Greet(AwaitLink("b:1"), ViewOf("b", "", kForeignCluster));
   Greet(AwaitLink("c:1"), ViewOf("c", "", kForeignCluster));
   EXPECT_EQ(links_.front()->address, "c:1");
+}
+
+// Member a leads the client's cluster with only half of the voters. It answers requests for its
+// status, and refuses all others.
+class ShortHandedLeaderTest : public ClusterLinkTest {
+ protected:
+  // Plays the members for `time`, or until another cluster has got a request. Returns the link of
+  // that request, or null. The members in `successors` are in that cluster, and the others are
+  // down.
+  FakeLink* Play(const std::set<std::string>& successors, absl::Duration time) {
+    for (const absl::Duration end = world_.now() + time; world_.now() < end;) {
+      if (world_.now() >= ask_at_) {  // as a client does to explain a long wait
+        ask_at_ = world_.now() + absl::Seconds(1);
+        Call(GetStatus{}, &status_, {.from_leader = true});
+      }
+      FakeLink* const link = links_.back();
+      const std::string member = link->address.substr(0, 1);
+      if (link == leader_) {
+        AnswerAsLeader();
+      } else if (!link->sent.empty()) {
+        return link;
+      } else if (++dials_; member == "a") {
+        Greet(link, ViewOf("a", "a"));
+      } else if (successors.contains(member)) {
+        Greet(link, ViewOf(member, member, kForeignCluster));
+      } else {
+        Close(link, absl::UnavailableError("refused"));
+      }
+      world_.RunFor(absl::Milliseconds(10));
+    }
+    return nullptr;
+  }
+  void AnswerAsLeader() {
+    if (!std::exchange(leader_->greetings, {}).empty())
+      Send(leader_, {.replies = {{.id = kGreetingId}}});
+    for (const ClientRequest& request : std::exchange(leader_->sent, {})) {
+      if (request.kind == RequestKind::kRead) {
+        Answer(leader_, request, 7);
+      } else {
+        Send(leader_, {.replies = {{.id = request.id,
+                                    .refusal = Refusal::kOverloaded,
+                                    .busy = Busy::kShortHanded}}});
+      }
+    }
+  }
+  void AcquireAndInsist() {
+    outcome_.reset();
+    Call(AcquireLock{.name = "x"}, &outcome_, {.timeout = absl::Minutes(10), .insist = true});
+  }
+  void BeginUnserved() {
+    AcquireAndInsist();
+    leader_ = GreetAs("a:1", "a", "a");
+  }
+  void BeginServed() {
+    BeginUnserved();
+    ExpectServedOn(leader_);
+    leader_->sent.clear();
+    AcquireAndInsist();
+  }
+
+  FakeLink* leader_ = nullptr;
+  int dials_ = 0;
+  absl::Duration ask_at_;
+  Outcome status_;
+};
+
+TEST_F(ShortHandedLeaderTest, NewClientGoesToASuccessorAtOneEndpoint) {
+  BeginUnserved();
+  FakeLink* const link = Play({"b"}, absl::Seconds(10));
+  ASSERT_NE(link, nullptr);
+  EXPECT_EQ(link->address, "b:1");
+}
+
+TEST_F(ShortHandedLeaderTest, ServedClientFollowsANewStartAtMostAddresses) {
+  BeginServed();
+  EXPECT_NE(Play({"b", "c"}, absl::Seconds(10)), nullptr);
+}
+
+TEST_F(ShortHandedLeaderTest, ServedClientIgnoresAStrangerAndKeepsItsConnectionAndDialsSeldom) {
+  BeginServed();
+  ASSERT_EQ(Play({"b"}, absl::Seconds(60)), nullptr);
+  EXPECT_THAT(dials_, ::testing::AllOf(::testing::Gt(30), ::testing::Lt(75)));
+  ASSERT_EQ(links_.front(), leader_);
+  ASSERT_TRUE(world_.RunUntil([&] { return !leader_->sent.empty(); }, absl::Seconds(1)));
+  ExpectServedOn(leader_);
+}
+
+TEST_F(ShortHandedLeaderTest, NewClientKeepsToTheLeaderOnceTheRefusalsHaveStopped) {
+  Call(AcquireLock{.name = "x"}, &outcome_);
+  leader_ = GreetAs("a:1", "a", "a");
+  Play({}, absl::Seconds(5));
+  ASSERT_TRUE(outcome_.has_value());
+  dials_ = 0;
+  EXPECT_EQ(Play({"b"}, absl::Seconds(10)), nullptr);
+  EXPECT_EQ(dials_, 0);
 }
 
 TEST_F(ClusterLinkTest, MemberOfForeignClusterGetsNoRequest) {

@@ -83,9 +83,13 @@ class ClusterLink final : private MemberConnection::Owner {
   void UseName(NameOptions options);
   // Closes the connection in use, and looks for another. Does nothing while there is no connection.
   void Reconnect(const absl::Status& why);
-  // Call this when a leader has answered a request.
-  void OnServed() {
-    cluster_.Settle();
+  // Call this when a leader has answered a request. See Traits for `needs_majority`.
+  void OnServed(bool needs_majority) {
+    if (needs_majority) {
+      cluster_.Settle();
+    } else if (cluster_.IsShortHanded(loop_->Now())) {
+      return;
+    }
     errors_.OnServed();
     route_.OnServed();
   }

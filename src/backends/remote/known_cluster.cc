@@ -21,6 +21,8 @@ constexpr absl::Duration kIndirectConfirmTime = absl::Seconds(5);
 constexpr int kIndirectRefusals = 6;
 // Longer than an election.
 constexpr absl::Duration kLeaderlessTime = absl::Seconds(2);
+// Much longer than the pause before a refused request is sent again.
+constexpr absl::Duration kShortHandedTime = absl::Seconds(2);
 
 bool IsMajority(std::ptrdiff_t count, std::size_t of) {
   return 2 * static_cast<std::size_t>(count) > of;
@@ -78,7 +80,13 @@ void KnownCluster::BeginWith(const ClusterView& stored) {
   if (!pinned_.empty() || stored.members.empty() || stored.restored_and_waiting) return;
   if (stored.cluster == id_ && choice_ == Choice::kSettled) return;
   choice_ = Choice::kStored;
-  Learn(stored);
+  has_seen_leader_ &= stored.cluster == id_;
+  if (!has_seen_leader_) Learn(stored, /*is_short_handed=*/false);
+}
+
+void KnownCluster::NoteShortHanded(const std::string& address, Instant now) {
+  short_handed_until_ = now + kShortHandedTime;
+  if (Answer* const answer = AnswerAt(address)) *answer = {.own = true};
 }
 
 absl::Status KnownCluster::Admit(const std::string& address, const ClusterView& view, Instant now) {
@@ -95,7 +103,7 @@ absl::Status KnownCluster::Admit(const std::string& address, const ClusterView& 
   // gives the reason.
   if (view.cluster.empty() || !identified() || Continues(view)) {
     if (Answer* const answer = AnswerAt(address)) *answer = {.own = !view.cluster.empty()};
-    Learn(view);
+    Learn(view, IsShortHanded(now));
     refusals_ = 0;
     reaches_members_ |= !view.cluster.empty() && IsMemberAddress(address);
     return absl::OkStatus();
@@ -112,21 +120,25 @@ absl::Status KnownCluster::Admit(const std::string& address, const ClusterView& 
   Answer* const answer = AnswerAt(address);
   if (answer != nullptr && answer->foreign != view.cluster) *answer = {view.cluster, now};
   if (answer != nullptr) answer->member = view.member;
-  const bool chooses_again =
-      IsEndpoint(address) && IsBetterChoice(view, now.Reached(answer->since + kLeaderlessTime));
+  const bool chooses_again = MayChooseAgain(now) && IsEndpoint(address) &&
+                             IsBetterChoice(view, now.Reached(answer->since + kLeaderlessTime));
   if (!chooses_again && !IsRestartedCluster(view, now)) {
     return absl::UnavailableError(
         absl::StrCat(address, ": ", foreign,
                      ", which this client uses; if that cluster is gone, restart this client"));
   }
-  Learn(view);
+  Learn(view, /*is_short_handed=*/false);
   return absl::OkStatus();
+}
+
+bool KnownCluster::MayChooseAgain(Instant now) const {
+  return choice_ != Choice::kSettled && (!has_seen_leader_ || IsShortHanded(now));
 }
 
 // The first cluster that answered may be an old member that was left running. But it may also be in
 // an election, and the one in `view` may be a stranger at a single endpoint.
 bool KnownCluster::IsBetterChoice(const ClusterView& view, bool waited) const {
-  if (choice_ == Choice::kSettled || view.leader.empty()) return false;
+  if (view.leader.empty()) return false;
   if (choice_ == Choice::kStored) {
     std::set<std::string> answering;
     for (const auto& [address, answer] : answers_) {
@@ -197,11 +209,12 @@ bool KnownCluster::IsRestartedCluster(const ClusterView& view, Instant now) cons
   return IsMajority(std::ranges::count_if(names, answers), names.size());
 }
 
-void KnownCluster::Learn(const ClusterView& view) {
+void KnownCluster::Learn(const ClusterView& view, bool is_short_handed) {
   if (view.cluster.empty() || view.members.empty()) return;
-  if (!view.leader.empty()) Settle();
+  has_seen_leader_ |= !view.leader.empty();
   const bool same_cluster = view.cluster == id_;
-  if (!same_cluster || !view.leader.empty()) answers_.clear();
+  if (!same_cluster) short_handed_until_.reset();
+  if (!same_cluster || (!view.leader.empty() && !is_short_handed)) answers_.clear();
   // Ignores an older member list from a follower, which may lag. A leader's list counts even if it
   // is older, because the newer one may have been uncommitted and overwritten.
   if (same_cluster && !view.leads() && view.members_index < members_index_) return;

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -23,14 +24,24 @@ class KnownCluster {
  public:
   // `endpoints`: the user's list, not empty. `pinned`: the only cluster to accept, besides those
   // that are recovered from it. If it is empty, the client takes the first cluster that answers. It
-  // may choose again until that one has had a leader.
+  // may choose again until that one has had a leader that can serve.
   KnownCluster(std::vector<std::string> endpoints, ClusterId pinned);
 
   // True if the cluster's id is known: the user pinned it, or a member has reported it.
   bool identified() const { return !id_.empty(); }
   const ClusterId& id() const { return id_; }
-  // The cluster has had a leader, so the client may have a session there, and keeps to it.
-  void Settle() { choice_ = Choice::kSettled; }
+  // The cluster has served the client, which may have a session there, and keeps to it.
+  void Settle() {
+    choice_ = Choice::kSettled;
+    short_handed_until_.reset();
+  }
+  // The leader has refused a request through `address`, because it has only half of the voters. It
+  // may never serve again, because the other half may have joined a successor. So it counts as no
+  // leader for as long as such refusals keep coming.
+  void NoteShortHanded(const std::string& address, Instant now);
+  bool IsShortHanded(Instant now) const {
+    return short_handed_until_.has_value() && !now.Reached(*short_handed_until_);
+  }
   // See Backend::SuggestCluster.
   void BeginWith(const ClusterView& stored);
   const std::vector<std::string>& endpoints() const { return endpoints_; }
@@ -65,20 +76,21 @@ class KnownCluster {
   // Why the client has taken `id_`.
   enum class Choice : std::uint8_t { kFirstAnswer, kStored, kSettled };
   // The latest result of connecting to one address. All results are cleared when a member of the
-  // client's cluster names a leader.
+  // client's cluster names a leader that is not short-handed.
   struct Answer {
     // The id of another cluster than the client's that answers at this address; else empty.
     ClusterId foreign = {};
     Instant since = {};  // when `foreign` first answered there
     absl::Status refusal = {};
     std::string member = {};  // the name of the member of `foreign` that answered
-    bool own = false;         // a member of the client's cluster answered there, but knew no leader
+    bool own = false;         // a member of the client's cluster answered there
   };
 
   bool IsBetterChoice(const ClusterView& view, bool waited) const;
+  bool MayChooseAgain(Instant now) const;
   bool Continues(const ClusterView& view) const;
   bool IsRestartedCluster(const ClusterView& view, Instant now) const;
-  void Learn(const ClusterView& view);
+  void Learn(const ClusterView& view, bool is_short_handed);
   // Null for an address that is not one of `addresses_`.
   Answer* AnswerAt(const std::string& address);
   // The known addresses for which IsIndirect() equals `indirect`.
@@ -93,6 +105,8 @@ class KnownCluster {
   const ClusterId pinned_;
   ClusterId id_;
   Choice choice_ = Choice::kFirstAnswer;
+  bool has_seen_leader_ = false;
+  std::optional<Instant> short_handed_until_;
   std::vector<raft::Server> members_;
   Index members_index_ = 0;
   std::vector<std::string> addresses_;  // the endpoints, then the other addresses of members

@@ -124,7 +124,7 @@ void RemoteEngine::OnReply(const ClientReply& reply, TurnBudget& budget) {
 }
 
 void RemoteEngine::OnServed(const Request* served) {
-  cluster_.OnServed();
+  cluster_.OnServed(served == nullptr || served->traits.needs_majority);
   // An earlier refusal explains timeouts only as long as a refused request waits.
   if (!requests_.HasRefusedBeside(served)) cluster_.ForgetRefusal();
 }
@@ -244,7 +244,8 @@ void RemoteEngine::OnTick() {
   const bool are_confirmed = subscriptions_.AreConfirmed();
   SendListens();
   // A client that only listens gets no other answer.
-  if (requests_.empty() && !subscriptions_.empty() && are_confirmed) cluster_.OnServed();
+  if (requests_.empty() && !subscriptions_.empty() && are_confirmed)
+    cluster_.OnServed(/*needs_majority=*/true);
   cluster_.Tick(now);
   if (phase_ != Phase::kStopped && (!requests_.empty() || !are_confirmed || AwaitsAnswer()))
     ArmTick();

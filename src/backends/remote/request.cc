@@ -54,6 +54,8 @@ Traits TraitsOf(const Command& command, const CallOptions& options) {
           .stores_progress = StoresProgress(operation),
           .closes = std::holds_alternative<CloseSession>(operation),
           .administers = Administers(operation),
+          .needs_majority = !std::holds_alternative<GetStatus>(operation) &&
+                            !std::holds_alternative<ChangeMembers>(operation),
           .retry = options.retry,
           .insist = options.insist || reserved,
           .settles = options.settles,

@@ -40,6 +40,7 @@ struct Traits {
   bool stores_progress = false;   // an attempt's outcome or checkpoint
   bool closes = false;            // a CloseSession
   bool administers = false;       // members can be too busy for it, and still serve other requests
+  bool needs_majority = true;     // a leader with only half of the voters refuses it
   bool retry = true;              // CallOptions::retry
   bool insist = false;            // CallOptions::insist, or reserved
   bool settles = false;           // CallOptions::settles

@@ -54,11 +54,16 @@ std::optional<Route::Step> Route::Next(const Demand& demand, Alarm& alarm) {
   if (std::optional<Step> step = CloseUnwanted(demand, alarm)) return step;
   if (pace_.HoldsOff(alarm)) return std::nullopt;
   if (std::optional<Step> step = TryNamedLeader(demand, alarm)) return step;
-  if (!Searches(demand)) return std::nullopt;
+  if (!Searches(demand)) {
+    // A short-handed leader may serve again at any moment, so its connection stays in use. Only the
+    // other addresses can show that its cluster was replaced.
+    if (demand.needs != Needs::kLeader || !cluster_.IsShortHanded(alarm.now())) return std::nullopt;
+    return DialNextAddress(/*holds=*/false, alarm);
+  }
   if (demand.needs == Needs::kLeader) {
     if (std::optional<Step> step = PingThroughMember(alarm)) return step;
   }
-  return DialNextAddress(demand, alarm);
+  return DialNextAddress(demand.holds, alarm);
 }
 
 // ---- A leader connection that answers late
@@ -317,17 +322,16 @@ Route::Step Route::Ping(Id id) {
   return {Step::Kind::kPing, id};
 }
 
-std::optional<Route::Step> Route::DialNextAddress(const Demand& demand, Alarm& alarm) {
+std::optional<Route::Step> Route::DialNextAddress(bool holds, Alarm& alarm) {
   if (!dial_first_.empty()) {
     const std::string address = std::exchange(dial_first_, "");
     pace_.OnDial(alarm.now(), kHeadStart);
     return Dial(alarm.now(), address);
   }
   // A holder that has no member to ask must not miss the end of a short outage.
-  const bool is_urgent =
-      demand.holds && std::ranges::none_of(connections_, [this](const auto& each) {
-        return each.second.is_open() && !IsLeaderConnectionInUse(each.first);
-      });
+  const bool is_urgent = holds && std::ranges::none_of(connections_, [this](const auto& each) {
+                           return each.second.is_open() && !IsLeaderConnectionInUse(each.first);
+                         });
   if (!pace_.MayDial(alarm, is_urgent)) return std::nullopt;
   std::string address = cluster_.NextAddress([&](const std::string& each) {
     return (each != dial_last_ || cluster_.IsIndirect(each)) && MayDial(each, alarm);

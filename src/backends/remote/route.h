@@ -162,7 +162,7 @@ class Route {
   std::optional<Step> CloseUnwanted(const Demand& demand, Alarm& alarm);
   std::optional<Step> TryNamedLeader(const Demand& demand, Alarm& alarm);
   std::optional<Step> PingThroughMember(Alarm& alarm);
-  std::optional<Step> DialNextAddress(const Demand& demand, Alarm& alarm);
+  std::optional<Step> DialNextAddress(bool holds, Alarm& alarm);
 
   // The state that the client would be in if it used `connection`.
   State StateWith(const Connection& connection, Alarm& alarm) const;
