@@ -2,6 +2,7 @@
 // for writing.
 #include <algorithm>
 #include <iterator>
+#include <limits>
 #include <string>
 #include <utility>
 
@@ -355,6 +356,10 @@ absl::Status Database::Begin(const LogImage& image, Report report, bool fill_log
   if (done.ok() && empty) done = DropAll();
   // Without parts to delete, Clear then needs no transaction.
   if (done.ok() && empty) done = DropStale(/*drop_bytes=*/0);
+  // Damage can leave rows under the numbers of future parts. They hold no data, so Load does not
+  // check them, but the next snapshot could not be written.
+  if (done.ok() && !empty)
+    done = Drop(pieces_, {image.next_piece(), std::numeric_limits<std::int64_t>::max()});
   Head head = HeadOf(image);
   if (done.ok()) done = PutHead(&head);
   if (done.ok()) done = writer_.Run("COMMIT");

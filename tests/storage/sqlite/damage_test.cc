@@ -188,6 +188,19 @@ TEST_F(SqliteDamageTest, DeletedOrAlteredRowsAndTablesAreReportedAsDataLoss) {
 
 // Restores an old copy of the head row, which records where the log ends. This simulates a disk
 // that lost the last write to that row.
+// Such rows appear if a page of the log is written to the place of a page of the snapshots.
+TEST_F(SqliteDamageTest, StrayRowsBeyondTheLastPieceDoNotBlockTheNextSnapshot) {
+  Fill();
+  Change("INSERT OR IGNORE INTO pieces SELECT number-1,digest,content FROM log");
+  EXPECT_EQ(Reopened()->snapshot.index, 5u);
+  {
+    const std::unique_ptr<Storage> storage = Opened();
+    ASSERT_OK(WriteTo(*storage, Piece(9, 0, "new ")));
+    ASSERT_OK(WriteTo(*storage, LastPiece(9, 1, 4, "snapshot")));
+  }
+  EXPECT_EQ(Reopened()->snapshot.index, 9u);
+}
+
 TEST_F(SqliteDamageTest, OutdatedMetadataRowIsReportedAsDataLoss) {
   Fill();
   Settle();
