@@ -86,7 +86,7 @@ enum class Refusal : std::uint8_t {
 
 // Why a member has answered with Refusal::kOverloaded.
 enum class Busy : std::uint8_t {
-  kUnspecified = 0,  // another refusal, or one that a member of 0.7.0 has given or forwarded
+  kUnspecified = 0,  // another refusal; beside kOverloaded, it counts as kOtherLimit
   kQueueFull = 1,    // more requests arrive than it can serve, so the client should send fewer
   kLogFull = 2,      // its log grows faster than snapshots shorten it
   kQuota = 3,        // the client has exceeded a rate quota

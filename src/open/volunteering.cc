@@ -95,14 +95,13 @@ void Volunteering::Send() {
 }
 
 void Volunteering::OnAnswer(const absl::StatusOr<Reply>& answer) {
-  // A leader of 0.7.0 cannot decode a notice.
-  if (!answer.ok() && !absl::IsUnimplemented(answer.status())) return;
-  const bool is_left_out = answer.ok() && answer->code == ReplyCode::kAbsent;
+  if (!answer.ok()) return;
+  const bool is_left_out = answer->code == ReplyCode::kAbsent;
   board_->Update([&](ReplicaBoard::Facts& facts) {
     facts.leader_heard_at = loop_.Now();
     facts.left_out_at = is_left_out ? std::optional(loop_.Now()) : std::nullopt;
     facts.why_unfit = is_left_out ? answer->message : "";
-    facts.leader_chooses_voters = answer.ok() && answer->code != ReplyCode::kInvalid;
+    facts.leader_chooses_voters = answer->code != ReplyCode::kInvalid;
   });
 }
 

@@ -3,35 +3,15 @@
 #define TENURE_PROTOCOL_REFUSALS_H_
 
 #include <cstddef>
-#include <cstdint>
 
 #include "absl/status/status.h"
 #include "tenure/command.h"
-#include "tenure/condition.h"
 
 namespace tenure {
 
-// From tenure/transport.h, which the client and the state machine must not include.
-enum class Busy : std::uint8_t;
-struct ClientReply;
-
-// Programs of 0.7.0 tell refusals apart by these sentences, so the sentences must not change. One
-// function below reads each of them.
-inline constexpr char kTooManyCommands[] = "too many commands under way";
-inline constexpr char kTooManyRequests[] = "too many requests at once";
-inline constexpr char kTooManyUnanswered[] =
-    "too many requests of this connection have no answer yet";
-inline constexpr char kAwaitsOrderText[] =
-    "no member has data, so they wait for an order to form a cluster. At a first start, run "
-    "`tenure init`. Otherwise mount their volumes, or run `tenure init --form` if their state "
-    "was in memory. Give no order while another set of these members runs "
-    "(docs/operate/deploying.md)";
+// MetSessionsShare() recognises a stored reply by these words, so they must not change.
 inline constexpr char kSessionSharesLock[] = "this session shares the lock '";
 
-// Why the member was too busy. kUnspecified only if the refusal is not kOverloaded.
-Busy BusyOf(const ClientReply& reply);
-// True if the member, or one of its peers, waits for an operator's order to form a cluster.
-bool AsksForOrder(const Condition& condition);
 // True if the request was refused because its own session holds the lock in shared mode. The state
 // machine stores its replies, so a field for this cause would need a new machine version.
 bool MetSessionsShare(const Reply& reply);
@@ -46,8 +26,8 @@ bool IsSessionsShare(const absl::Status& status);
 // thousands of waiters for one outcome could overflow their process's stream. The client asks again
 // for the rest. Short replies are always sent.
 inline constexpr std::size_t kLongRepliesBytesMax = 2 << 20;
-// The same for replies below 4 KiB, which a client of 0.7.0 would resend only 32 at a time. It is
-// half of a member's queue to a client, and the most that a client awaits for its reads.
+// The same limit for replies below 4 KiB. It is half of a member's queue to a client. A client's
+// read window relies on it, because that is the most that a client awaits for its reads.
 inline constexpr std::size_t kRepliesBytesMax = 8 << 20;
 
 }  // namespace tenure

@@ -11,7 +11,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "protocol/refusals.h"
 #include "tenure/errors.h"
 
 namespace tenure::backends {
@@ -35,7 +34,7 @@ void ForEachInput(auto visit) {
   for (const Refusal refusal :
        {kNotLeader, kOverloaded, kInvalid, kUncertain, kVersion, kDenied, kLaterRefusal}) {
     for (int busy = 0; busy <= std::to_underlying(Busy::kOtherLimit); ++busy) {
-      if ((busy != 0) != (refusal == kOverloaded)) continue;
+      if (busy != 0 && refusal != kOverloaded) continue;
       for (int bits = 0; bits < 64; ++bits) {
         SCOPED_TRACE(
             absl::StrCat("refusal ", static_cast<int>(refusal), ", busy ", busy, ", bits ", bits));
@@ -107,19 +106,6 @@ TEST(Decide, OnlyTheLeadersStateAndARefusedRenewalConcernOtherRequests) {
                               : input.refusal == Refusal::kNotLeader || input.traits.renews;
     EXPECT_EQ(verdict.concerns_others, expected);
   });
-}
-
-TEST(BusyOf, FieldDecidesAndTheSentencesOf070StandInForIt) {
-  const auto busy_of = [](const char* message, Busy busy = Busy::kUnspecified) {
-    return BusyOf({.refusal = Refusal::kOverloaded, .message = message, .busy = busy});
-  };
-  EXPECT_EQ(busy_of("other words", Busy::kQueueFull), Busy::kQueueFull);
-  EXPECT_EQ(busy_of("too many commands under way", Busy::kQuota), Busy::kQuota);
-  for (const char* sentence : {"too many commands under way", "too many requests at once",
-                               "too many requests of this connection have no answer yet"})
-    EXPECT_EQ(busy_of(sentence), Busy::kQueueFull);
-  EXPECT_EQ(busy_of("the quota of too many requests at once"), Busy::kOtherLimit);
-  EXPECT_EQ(BusyOf({.refusal = Refusal::kDenied, .message = kTooManyRequests}), Busy::kUnspecified);
 }
 
 TEST(TimeoutStatus, SaysThatAChangeMayHaveHappenedOnlyIfASendIsUnanswered) {

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "protocol/refusals.h"
 #include "tests/backends/remote_backend_fixture.h"
 #include "tests/support/status.h"
 
@@ -86,7 +85,7 @@ TEST_F(RemoteBackendTest, EachReplyResendsOneCallThatWasPushedBackAndAReleaseGoe
   ServerMessage refusals;
   for (std::size_t i = 1; i < first.size(); ++i) {
     refusals.replies.push_back(
-        {.id = first[i].id, .refusal = Refusal::kOverloaded, .message = kTooManyRequests});
+        {.id = first[i].id, .refusal = Refusal::kOverloaded, .busy = Busy::kQueueFull});
   }
   Send(link, std::move(refusals));
   Answer(link, first[0], 1);
@@ -114,7 +113,7 @@ TEST_F(RemoteBackendTest, RenewalThatWasPushedBackIsResentBeforeEarlierReleases)
   ServerMessage refusals;
   for (const ClientRequest& request : std::exchange(link->sent, {})) {
     refusals.replies.push_back(
-        {.id = request.id, .refusal = Refusal::kOverloaded, .message = kTooManyRequests});
+        {.id = request.id, .refusal = Refusal::kOverloaded, .busy = Busy::kQueueFull});
   }
   const std::uint64_t renewal = refusals.replies.back().id;
   Send(link, std::move(refusals));

@@ -94,7 +94,7 @@ TEST_F(ShortcutTest, CallThatWasPushedBackAndSentAgainMayBeAnsweredEarly) {
   Start(1);
   Send(link_, {.replies = {{.id = link_->sent.at(0).id,
                             .refusal = Refusal::kOverloaded,
-                            .message = "too many commands under way"}}});
+                            .busy = Busy::kQueueFull}}});
   ASSERT_TRUE(world_.RunUntil([&] { return link_->sent.size() == 2; }, absl::Seconds(1)));
   AnswerEarly(1, 11);
   EXPECT_THAT(answers_, ElementsAre(Pair(1, 11)));

@@ -9,8 +9,8 @@
 namespace tenure::backends {
 namespace {
 
-// A read counts this much before the first reply of its kind. Replies of up to 4 KiB, which a
-// member of 0.7.0 never refuses, then fill at most half of its queue.
+// A read counts this much before the first reply of its kind. Replies of up to 4 KiB then fill at
+// most half of the member's queue.
 constexpr std::size_t kUnknownReplyBytes = 1024;
 // The newest reply makes up an eighth of the mean, as for TCP's round trip (RFC 6298).
 constexpr std::size_t kRepliesInMean = 8;

@@ -73,7 +73,7 @@ absl::Status TroubleStatus(const std::string& address, const ClientReply& reply)
   const std::string message = absl::StrCat(address, ": ", reply.message);
   if (reply.refusal != Refusal::kOverloaded) return absl::UnavailableError(message);
   absl::Status busy = WithRetryAfter(absl::ResourceExhaustedError(message), kBusyPause);
-  return BusyOf(reply) == Busy::kQueueFull ? WithFullQueue(std::move(busy)) : busy;
+  return reply.busy == Busy::kQueueFull ? WithFullQueue(std::move(busy)) : busy;
 }
 
 absl::Status ClosedStatus(const Request& request) {

@@ -36,7 +36,6 @@ struct Verdict {
 };
 
 // What follows from a member's refusal. `may_have_run` describes the earlier sends of the request.
-// `busy` is BusyOf() of the reply.
 Verdict Decide(const Traits& traits, bool may_have_run, Refusal refusal, Busy busy);
 
 // The error for a Verdict that resends nothing.

@@ -6,7 +6,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "backends/remote/refusal_rules.h"
-#include "protocol/refusals.h"
 #include "tenure/errors.h"
 
 namespace tenure::backends {
@@ -131,8 +130,7 @@ void RemoteEngine::OnServed(const Request* served) {
 
 void RemoteEngine::OnRefusal(Request& request, const ClientReply& reply) {
   absl::Status trouble = TroubleStatus(cluster_.address(), reply);
-  const Verdict verdict =
-      requests_.OnRefusal(request, reply.refusal, BusyOf(reply), trouble, Clock());
+  const Verdict verdict = requests_.OnRefusal(request, reply.refusal, reply.busy, trouble, Clock());
   if (verdict.concerns_others) cluster_.NoteRefusal(std::move(trouble));
   Notify(request, verdict.notice);
   if (verdict.resend == Verdict::Resend::kNever) Fail(request, FailureStatus(verdict, reply));

@@ -33,20 +33,13 @@ absl::StatusOr<LimitList> SetOrListLimits(const LimitFlags& flags) {
   if (flags.limits != ClusterLimits()) {
     absl::StatusOr<Coordinator> coordinator = ConnectTo(flags.endpoints);
     if (!coordinator.ok()) return coordinator.status();
-    absl::StatusOr<LimitList> list = coordinator->SetLimits(flags.limits, flags.timeout);
-    if (!absl::IsUnimplemented(list.status())) return list;
-    return absl::UnimplementedError(
-        absl::StrCat("upgrade every member first; the leader says: ", list.status().message()));
+    return coordinator->SetLimits(flags.limits, flags.timeout);
   }
   absl::StatusOr<ClusterStatus> status = AskStatus(flags.endpoints, flags.timeout);
   if (!status.ok()) return status.status();
   if (!status->limits.empty()) return LimitList{std::move(status->limits)};
-  if (status->applied == 0) {
-    return absl::UnavailableError(
-        absl::StrCat(status->answered_by.name, " has no state yet: ", status->message));
-  }
-  return absl::UnimplementedError(absl::StrCat(
-      status->answered_by.name, " runs a program that does not show its limits: upgrade it"));
+  return absl::UnavailableError(
+      absl::StrCat(status->answered_by.name, " has no state yet: ", status->message));
 }
 
 }  // namespace

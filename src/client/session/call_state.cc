@@ -72,13 +72,6 @@ absl::Status CallState::ErrorAtTimeout(bool is_silent, const absl::Status& troub
 }
 
 absl::Status CallState::ErrorAfterFailure(const absl::Status& why) const {
-  // An older member's own message speaks of "this program".
-  if (absl::IsUnimplemented(why) && VersionFor(operation()) == 7) {
-    return absl::UnimplementedError(absl::StrCat(
-        "the cluster has no reservations yet: upgrade all members, and end a hold of the machine "
-        "version. A member says: ",
-        why.message()));
-  }
   if (KindOf(why) == ErrorKind::kRefused) return why;
   if (is_wait)
     return NoAnswerStatus(NameOf(operation()), std::min(total_timeout(), kTryTimeout), why);

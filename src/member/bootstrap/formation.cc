@@ -19,7 +19,6 @@
 #include "member/bootstrap/servers.h"
 #include "protocol/conditions/lists.h"
 #include "protocol/conditions/texts.h"
-#include "protocol/refusals.h"
 
 namespace tenure::member {
 namespace {
@@ -264,8 +263,10 @@ bool Formation::IsOwn(const ClusterId& proposal) const {
 void Formation::OnProposal(const MemberId& from, const Proposal& proposal) {
   if (prober_.has_value() || IsOwn(proposal.cluster)) return;
   if (OnlyJoins()) return context_.Send(from, NotAMember{WhyOnlyJoins().message});
-  if (options_.form_on_order && !proposal.ordered)
-    return context_.Send(from, NotAMember{.reason = kAwaitsOrderText, .awaits_order = true});
+  if (options_.form_on_order && !proposal.ordered) {
+    std::string reason = conditions::AwaitsOrder(options_.self.name).message;
+    return context_.Send(from, NotAMember{.reason = std::move(reason), .awaits_order = true});
+  }
   Accept(from, {.proposal = proposal.cluster, .first = proposal.first});
 }
 

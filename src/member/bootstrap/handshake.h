@@ -84,7 +84,7 @@ Handshake HandshakeOf(Proposal proposal);
 Handshake HandshakeOf(Invitation invitation);
 Handshake HandshakeOf(Probe probe);
 Handshake HandshakeOf(RecoveryQuestion question);
-// A release that compares no states takes the result for the Hello `sender`.
+// The report travels in further fields of the Hello `sender`.
 Handshake HandshakeOf(const StateReport& report, Hello sender);
 
 }  // namespace tenure::member

@@ -18,7 +18,7 @@
 
 namespace tenure::member {
 
-// One Hello, and its envelope. `says.machine_version` is at least 1.
+// One Hello, and its envelope.
 struct Statement {
   MemberId who;
   ClusterId cluster;

@@ -22,6 +22,8 @@
 
 namespace tenure::member {
 
+inline constexpr char kTooManyCommands[] = "too many commands under way";
+
 // A request that waits for its answer.
 struct RequestRef {
   RequesterRef requester;

@@ -11,7 +11,6 @@
 
 #include "machine/codec.h"
 #include "member/replies/responder.h"
-#include "protocol/refusals.h"
 
 namespace tenure::member {
 namespace {

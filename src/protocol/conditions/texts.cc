@@ -11,7 +11,6 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
-#include "protocol/refusals.h"
 
 namespace tenure::conditions {
 namespace {
@@ -123,7 +122,15 @@ Condition OnlyJoins(Text self) {
                  "cluster, check their volumes, or restore a backup")};
 }
 
-Condition AwaitsOrder(Text self) { return {Kind::kAwaitsOrder, self, {}, kAwaitsOrderText}; }
+Condition AwaitsOrder(Text self) {
+  return {Kind::kAwaitsOrder,
+          self,
+          {},
+          "no member has data, so they wait for an order to form a cluster. At a first start, run "
+          "`tenure init`. Otherwise mount their volumes, or run `tenure init --form` if their "
+          "state was in memory. Give no order while another set of these members runs "
+          "(docs/operate/deploying.md)"};
+}
 
 Condition NameTaken(Text self) {
   return {Kind::kNameTaken,
@@ -693,8 +700,8 @@ Condition SecretUncounted(Text member) {
           member,
           {},
           StrCat(Who(member),
-                 "does not count its connections by their secrets: it has only one, "
-                 "does not answer, or runs an older release")};
+                 "does not count its connections by their secrets: it has only one, or it "
+                 "does not answer")};
 }
 
 Condition OfOwnTransport(Text member, Text warning) {

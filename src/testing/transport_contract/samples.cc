@@ -102,6 +102,7 @@ std::vector<ClientReply> SampleReplies() {
            "member", "leader", "l:1", kSampleCluster, members->line, members->voters, kWide})}};
   for (std::uint64_t code = 1; code <= static_cast<std::uint64_t>(Refusal::kDenied); ++code)
     replies.push_back({code, static_cast<Refusal>(code), "message", "l:1"});
+  replies.push_back({.id = 50, .refusal = Refusal::kOverloaded, .busy = Busy::kQueueFull});
   return replies;
 }
 

@@ -13,7 +13,6 @@
 #include "base/tls_settings.h"
 #include "protocol/conditions/lists.h"
 #include "protocol/conditions/texts.h"
-#include "protocol/refusals.h"
 #include "tenure/wire.h"
 #include "transport/net/local_users.h"
 #include "transport/net/resolver.h"
@@ -575,7 +574,7 @@ void StreamTransport::RefuseUnknownAndExcess(Client& client, std::vector<ClientR
     if (room == 0 && request.kind != RequestKind::kUnlisten) {
       Reply(client, {.id = request.id,
                      .refusal = Refusal::kOverloaded,
-                     .message = kTooManyUnanswered,
+                     .message = "too many requests of this connection have no answer yet",
                      .busy = Busy::kQueueFull});
       return true;
     }

@@ -38,6 +38,7 @@ enum class Fault : std::uint8_t {
   kDropsForSlowClients,
   kReversesRequests,
   kReversesReplies,
+  kForgetsWhyBusy,
   kReusesIds,
   kHidesClientClosed,
   kDropsRealAppendResponses,
@@ -103,6 +104,9 @@ class PlantedTransport final : public Transport, private TransportSink {
     if (Has(Fault::kSendToClientBlocks) && ++sent_ > kBufferedMessages) plant_->unblocked.wait();
     if (Has(Fault::kDropsForSlowClients) && ++sent_ > kBufferedMessages) return;
     if (Has(Fault::kReversesReplies)) std::reverse(message.replies.begin(), message.replies.end());
+    if (Has(Fault::kForgetsWhyBusy)) {
+      for (ClientReply& reply : message.replies) reply.busy = Busy::kUnspecified;
+    }
     real_->SendToClient(connection, std::move(message));
   }
 

@@ -48,6 +48,7 @@ constexpr PlantedCase kPlantedCases[] = {
     {Fault::kStopHangs, "stop", "Stop did not return"},
     {Fault::kReversesRequests, "requests", "request 1 of"},
     {Fault::kReversesReplies, "replies", "reply 1 of"},
+    {Fault::kForgetsWhyBusy, "replies", "reply 8 of"},
     {Fault::kReusesIds, "connection-ids", "for connection 2 after its OnClientClosed"},
     {Fault::kHidesClientClosed, "client-closed", "OnClientClosed was not called"},
     {Fault::kLinkHidesConnected, "link-connected", "OnConnected was not called"},
