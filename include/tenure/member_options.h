@@ -206,8 +206,8 @@ struct MemberOptions {
   // - `assert_new` is set.
   Toggle form_on_order = {};
   // The cluster's machine version does not rise above this one, so that you can go back to the
-  // release that has it. It never lowers the version. At least 3, or 0 for no hold. Set it on every
-  // member.
+  // release that has it. It never lowers the version. 0 means no hold. A hold below 5 is refused,
+  // because a lock can get two holders under those versions. Set it on every member.
   std::uint32_t machine_version_hold = 0;
 
   // The path of a file with the cluster's secret, which gives mutual TLS without certificates

@@ -64,7 +64,7 @@ void AddCommon(ReplicaOptions& options, std::vector<Setting>& settings) {
       "all listed hosts are loopback addresses or --new is given");
   add("machine-version-hold", NumberField(member.machine_version_hold, "VERSION"),
       "Do not raise the cluster's machine version above this one, so that you can go back to the "
-      "release that has it. The same on every member");
+      "release that has it. At least 5, and the same on every member");
   add("wait-if-removed", SwitchField(member.wait_if_removed),
       "If the cluster has removed this member, keep running until `tenure member add`");
   add("election-timeout",

@@ -1,6 +1,7 @@
 #include "tenure/member_options.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -10,6 +11,13 @@
 #include "member/bootstrap/genesis.h"
 
 namespace tenure {
+namespace {
+
+// Under earlier machine versions, members that restart or lose their disks can give a lock two
+// holders. Stored data of those versions still serves, but no setting may keep a cluster there.
+constexpr std::uint32_t kLowestVersionHold = 5;
+
+}  // namespace
 
 absl::Status ValidateMemberOptions(const MemberOptions& options) {
   const absl::StatusOr<std::vector<Peer>> members = ParseClusterList(options.cluster);
@@ -37,12 +45,11 @@ absl::Status ValidateMemberOptions(const MemberOptions& options) {
   if (!(options.clock_drift_max >= 0 && options.clock_drift_max <= 0.2)) {
     return absl::InvalidArgumentError("clock_drift_max must be between 0 and 0.2");
   }
-  // A restore needs that version.
-  if (options.machine_version_hold != 0 &&
-      options.machine_version_hold < machine::kHistoryVersion) {
+  if (options.machine_version_hold != 0 && options.machine_version_hold < kLowestVersionHold) {
     return absl::InvalidArgumentError(
-        "machine_version_hold must be at least 3, or 0 for none: `tenure --version` of the older "
-        "program shows the number");
+        absl::StrCat("machine_version_hold is ", options.machine_version_hold,
+                     ", but a lock can get two holders below machine version ", kLowestVersionHold,
+                     ": set it to at least that version, or to 0 for no hold"));
   }
   if (options.commands_pending_max < 10) {
     return absl::InvalidArgumentError("commands_pending_max must be at least 10");

@@ -64,9 +64,10 @@ TEST_F(OptionLimitsTest, LogBytesMaxBelow64KiBOrCommandsPendingMaxBelow10IsRejec
   EXPECT_FALSE(Valid({.commands_pending_max = 9}));
 }
 
-TEST_F(OptionLimitsTest, MachineVersionHoldOfOneOrTwoIsRejected) {
-  for (const unsigned hold : {0, 3}) EXPECT_TRUE(Valid({.machine_version_hold = hold})) << hold;
-  for (const unsigned hold : {1, 2}) EXPECT_FALSE(Valid({.machine_version_hold = hold})) << hold;
+TEST_F(OptionLimitsTest, MachineVersionHoldBelowFiveIsRejected) {
+  for (const unsigned hold : {0, 5}) EXPECT_TRUE(Valid({.machine_version_hold = hold})) << hold;
+  for (const unsigned hold : {1, 2, 3, 4})
+    EXPECT_FALSE(Valid({.machine_version_hold = hold})) << hold;
 }
 
 }  // namespace

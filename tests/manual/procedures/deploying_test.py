@@ -247,21 +247,21 @@ class DeployingTest(Deployments):
         self.assert_one_leader_and_all_keys()
         status = service.status()
         self.assertNotRegex(status['message'], 'version|upgrade')
-        self.assertEqual((status['machine_version'], status['machine_version_hold']), (4, 4))
-        service.variables['TENURE_MACHINE_VERSION_HOLD'] = 5
+        self.assertEqual((status['machine_version'], status['machine_version_hold']), (5, 5))
+        service.variables['TENURE_MACHINE_VERSION_HOLD'] = 6
         service.deploy_in_turn()
-        service.says('"machine_version": ?5', command='tenure status --json')
+        service.says('"machine_version": ?6', command='tenure status --json')
         self.assert_nothing_lost()
 
     def test_recovered_cluster_needs_no_order_and_keeps_the_hold(self):
-        service = self.begin(Service(self, TENURE_MACHINE_VERSION_HOLD=4))
+        service = self.begin(Service(self, TENURE_MACHINE_VERSION_HOLD=5))
         service.move_aside('n1', 'n3')
         service.recover_alone()
         service.start('n1', 'n3')
         self.assert_held_until_lifted(service)
 
     def test_restored_cluster_needs_no_order_and_keeps_the_hold(self):
-        service = self.begin(Service(self, TENURE_MACHINE_VERSION_HOLD=4))
+        service = self.begin(Service(self, TENURE_MACHINE_VERSION_HOLD=5))
         service.run('tenure backup held.backup')
         service.restore('held.backup')
         self.assert_held_until_lifted(service)
