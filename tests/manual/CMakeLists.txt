@@ -1,4 +1,7 @@
 # Runs code of the manual, which block.sh extracts. `git grep NAME` finds the test of a block.
+tenure_add_to_test(client_test SOURCES recipes_test.cc)
+tenure_manual_blocks(client_test confirm_seats finish_booking jobs_migration reserve_seats)
+
 if(NOT TARGET ${tenure_sqlite_target})
   message(STATUS "No SQLite (libsqlite3-dev): the manual's SQL is not tested")
   return()
@@ -28,7 +31,7 @@ if(TARGET payments_schema)
   tenure_manual_blocks(api_test calls_share_a_deadline fencing_seat_gates history_read_in_pages idempotency_execute
     idempotency_grpc_client idempotency_grpc_service lock_race_timer lock_update_invoice lock_with_function
     readme_charge_once readme_elect_leader readme_hourly_job readme_start_replica readme_take_lock session_open_own
-    confirm_seats limit_rate reserve_seats stop_server_then_member values_observe values_set_and_get)
+    limit_rate stop_server_then_member values_observe values_set_and_get)
 endif()
 
 if(TARGET etcd_harness)

@@ -120,28 +120,6 @@ TEST(ManualFragment, LockIsHeldDuringTheUpdateAndFreeAfterwards) {
   EXPECT_OK(coordinator.mutex("invoices/42").TryLock());
 }
 
-TEST(ManualFragment, OnlyTheBookingGetsItsReservedSeats) {
-  const Coordinator coordinator = Open("memory:").value();
-  const std::vector<LockInSet> names = {{"seats/1"}, {"seats/2"}};
-  std::string sold_to;
-  const auto AnyIsSold = [&](const auto& /*names*/) { return !sold_to.empty(); };
-  const auto ChargeAndSell = [&](const std::string& booking, Revision /*token*/) {
-    sold_to = booking;
-    return absl::OkStatus();
-  };
-  const auto reserve = [&](const std::string& booking) -> absl::Status {
-#include "blocks/reserve_seats.inc"
-  };
-  const auto confirm = [&](const std::string& booking) -> absl::Status {
-#include "blocks/confirm_seats.inc"
-  };
-  ASSERT_OK(reserve("alice"));
-  EXPECT_TRUE(absl::IsAborted(coordinator.mutex("seats/2").TryLock().status()));
-  EXPECT_TRUE(absl::IsNotFound(confirm("bob")));
-  EXPECT_OK(confirm("alice"));
-  EXPECT_EQ(sold_to, "alice");
-}
-
 // The test decides when the second is over.
 std::binary_semaphore second_ends(0);
 constexpr auto SleepFor = [](absl::Duration /*second*/) { second_ends.acquire(); };

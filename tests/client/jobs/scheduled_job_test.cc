@@ -36,7 +36,6 @@ const absl::Time kStart = absl::FromUnixSeconds(1'893'456'000);  // of a World
 // ---- What the page's code calls
 
 std::vector<absl::Time> reports;
-std::function<absl::Status(int)> Migrate;
 
 absl::Status WriteReport(absl::Time due, Revision /*token*/) {
   reports.push_back(due);
@@ -113,24 +112,6 @@ TEST_F(ScheduledJobTest, JobOfThePageRunsEachTickOnceInVirtualTime) {
   EXPECT_THAT(reports, ElementsAre(kStart, kStart + Hours(1)));
   EXPECT_EQ(report.counts().completed + twin.counts().completed, 2);
   EXPECT_EQ(report.counts().skipped + twin.counts().skipped, 0);
-}
-
-TEST_F(ScheduledJobTest, AllReplicasOutwaitALongMigrationThatFailsOnce) {
-  int migrations = 0, started = 0;
-  Migrate = [&](int) {
-    a_.node.SleepFor(Seconds(45));
-    if (++migrations == 1) return absl::FailedPreconditionError("the table is locked");
-    return absl::OkStatus();
-  };
-  for (int i = 0; i < 3; ++i) {
-    a_.node.Run([&started, coordinator = *a_.node.Open("tenure://n1:1")] {
-#include "blocks/jobs_migration.inc"
-      started += migrated.ok();
-    });
-  }
-  RunUntil(Minutes(2));
-  EXPECT_EQ(migrations, 2);
-  EXPECT_EQ(started, 2);
 }
 
 TEST_F(ScheduledJobTest, LoneReplicaRetriesAFailureAndThenStoresIt) {
