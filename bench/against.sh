@@ -1,6 +1,6 @@
 #!/bin/bash
 # Prepares another build of Tenure for `bench/run.sh --against`, and prints the directory of its programs. That directory
-# has the other build's `tenure`, and today's load programs linked with the other build's library. It must be 0.7.0 or later.
+# has the other build's `tenure`, and today's load programs linked with the other build's library. It must be 0.8.0 or later.
 #
 #   bench/against.sh COMMIT      builds and installs that commit with the preset `package`, unless it has done so before
 #   bench/against.sh DIRECTORY   uses the package that is installed with this prefix
@@ -31,8 +31,8 @@ package=$(find "$prefix" -path '*/pkgconfig/tenure-all.pc' -print -quit)
 [ -n "$package" ] && [ -x "$prefix/bin/tenure" ] ||
   { echo "bench/against.sh: $prefix lacks bin/tenure or tenure-all.pc; give the prefix of cmake --install" >&2; exit 64; }
 export PKG_CONFIG_PATH=${package%/*}${PKG_CONFIG_PATH:+:$PKG_CONFIG_PATH}
-pkg-config --atleast-version=0.7.0 tenure-all ||
-  { echo "bench/against.sh: $other is older than 0.7.0; give that release or a later commit" >&2; exit 64; }
+pkg-config --atleast-version=0.8.0 tenure-all ||
+  { echo "bench/against.sh: $other is older than 0.8.0; give that release or a later commit" >&2; exit 64; }
 libraries=(tenure-all absl_flags absl_flags_parse absl_synchronization)
 read -ra compile_flags < <(pkg-config --cflags "${libraries[@]}")
 read -ra link_flags < <(pkg-config --libs "${libraries[@]}")

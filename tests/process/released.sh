@@ -28,8 +28,6 @@ released=$(tests/process/releases/build.sh "$commit")
 tree=$scratch/$commit
 mkdir "$tree"
 git archive "$commit" examples include/tenure/c.h tests/languages tests/package | tar -x -C "$tree"
-# The step "Keep each guard in a variable" of docs/CHANGELOG.md. The examples compile without it.
-sed -i 's/TryLock()\.ok()/TryLock().status().ok()/' "$tree"/tests/package/consumer/*.cc
 
 build_program() {  # SOURCE...: the program gets the name of the first
   local source

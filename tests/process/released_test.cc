@@ -10,12 +10,12 @@
 #include <fstream>
 #include <functional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "gmock/gmock.h"
-#include "tenure/version.h"
 #include "tests/process/cluster.h"
 #include "tests/support/matchers.h"
 #include "tests/support/watch.h"
@@ -24,7 +24,7 @@ namespace tenure::process {
 namespace {
 
 // Keeps the machine version of the release, so that the release can return.
-constexpr char kHold[] = "--machine-version-hold=6";
+constexpr char kHold[] = "--machine-version-hold=7";
 
 class ReleasedTest : public ProcessTest {
  protected:
@@ -50,6 +50,18 @@ class ReleasedTest : public ProcessTest {
     const Result result = RunTenure({"value", "get", "v", "--json"}, cluster.endpoints(), program);
     EXPECT_EQ(result.status, 0) << result.err;
     return nlohmann::json::parse(result.out)["value"];
+  }
+  // The program `first` reserves a lock, and `second` gets it only with the reservation's id.
+  static void ExpectReservationPasses(const Cluster& cluster, const std::string& first,
+                                      const std::string& second) {
+    const auto lock = [&](const std::string& program, std::vector<std::string> arguments) {
+      arguments.insert(arguments.begin(), {"lock", "seat"});
+      arguments.insert(arguments.end(), {"--", "true"});
+      return RunTenure(std::move(arguments), cluster.endpoints(), program).status;
+    };
+    EXPECT_EQ(lock(first, {"--reservation=b", "--reserve-for=1h"}), 0);
+    EXPECT_EQ(lock(second, {"--try"}), 75);
+    EXPECT_EQ(lock(second, {"--reservation=b", "--must-be-reserved", "--reserve-for=0"}), 0);
   }
 
   std::string released_;
@@ -77,6 +89,7 @@ TEST_F(ReleasedTest, MembersAndClientsOfOldReleaseAndThisBuildWorkTogetherUnderE
         EXPECT_EQ(Once(cluster, other, name + client, "second"), "first\n");
         SetValue(cluster, client, name + client);
         EXPECT_EQ(GetValue(cluster, other), name + client);
+        ExpectReservationPasses(cluster, client, other);
       }
     }
   }
@@ -97,47 +110,27 @@ TEST_F(ReleasedTest, HoldAtMachineVersionFiveRefusesSharedValues) {
   }
 }
 
-TEST_F(ReleasedTest, OldMemberOrHoldRefusesReservationsAndAnotherTotal) {
-  for (const bool holds : {false, true}) {
-    const Cluster cluster(
-        {.flags = holds ? std::vector<std::string>{kHold} : std::vector<std::string>(),
-         .programs = {holds ? kProgram : released_, kProgram, kProgram}});
-    Process holder = Tenure({"lock", "s", "--permits=1/4", "--", "cat"}, cluster.endpoints(),
-                            {.input = "ready\n", .input_stays_open = true});
-    ASSERT_TRUE(holder.AwaitOut("ready")) << holder.err();
-    for (const int leader : {0, 1}) {
-      ASSERT_TRUE(Eventually([&] {
-        RunTenure({"member", "transfer", Cluster::Name(leader)}, cluster.endpoints());
-        return cluster.AwaitLeader() == leader;
-      }));
-      for (const char* const flag : {"--reservation=b", "--reserve-for=1m"}) {
-        const Result refused =
-            RunTenure({"lock", "a", flag, "--", "echo", "ran"}, cluster.endpoints());
-        EXPECT_EQ(refused.status, 64) << refused.err;
-        EXPECT_THAT(refused.err, ::testing::HasSubstr("machine version 7"));
-        EXPECT_EQ(refused.out, "");
-      }
-      EXPECT_THAT(RunTenure({"lock", "s", "--permits=1/8", "--", "true"}, cluster.endpoints()).err,
-                  ::testing::HasSubstr("a semaphore of 4 permits"));
+TEST_F(ReleasedTest, HoldAtMachineVersionSixRefusesReservationsAndAnotherTotal) {
+  const Cluster cluster(
+      {.flags = {"--machine-version-hold=6"}, .programs = {released_, kProgram, kProgram}});
+  Process holder = Tenure({"lock", "s", "--permits=1/4", "--", "cat"}, cluster.endpoints(),
+                          {.input = "ready\n", .input_stays_open = true});
+  ASSERT_TRUE(holder.AwaitOut("ready")) << holder.err();
+  for (const int leader : {0, 1}) {
+    ASSERT_TRUE(Eventually([&] {
+      RunTenure({"member", "transfer", Cluster::Name(leader)}, cluster.endpoints());
+      return cluster.AwaitLeader() == leader;
+    }));
+    for (const char* const flag : {"--reservation=b", "--reserve-for=1m"}) {
+      const Result refused =
+          RunTenure({"lock", "a", flag, "--", "echo", "ran"}, cluster.endpoints());
+      EXPECT_EQ(refused.status, 64) << refused.err;
+      EXPECT_THAT(refused.err, ::testing::HasSubstr("machine version 7"));
+      EXPECT_EQ(refused.out, "");
     }
+    EXPECT_THAT(RunTenure({"lock", "s", "--permits=1/8", "--", "true"}, cluster.endpoints()).err,
+                ::testing::HasSubstr("a semaphore of 4 permits"));
   }
-}
-
-TEST_F(ReleasedTest, OldClientWaitsBehindAReservation) {
-  const Cluster cluster({.members = 1});
-  const auto old = [&](std::vector<std::string> arguments) {
-    return RunTenure(std::move(arguments), cluster.endpoints(), released_);
-  };
-  ASSERT_EQ(RunTenure({"lock", "a", "--reserve-for=1h", "--", "true"}, cluster.endpoints()).status,
-            0);
-  EXPECT_EQ(old({"lock", "a", "--try", "--", "true"}).status, 75);
-  EXPECT_EQ(old({"lock", "a", "--wait=1s", "--", "true"}).status, 75);
-  EXPECT_EQ(old({"inspect", "lock", "a"}).status, 0);
-  Process waiter =
-      Tenure({"lock", "a", "--wait=inf", "--", "true"}, cluster.endpoints(), {}, released_);
-  ASSERT_TRUE(Eventually([&] { return cluster.Lock("a")["waiting"] == 1; }));
-  ASSERT_EQ(RunTenure({"break", "lock", "a", "--reservation"}, cluster.endpoints()).status, 0);
-  EXPECT_EQ(waiter.Wait().status, 0);
 }
 
 TEST_F(ReleasedTest, RollingUpgradeKeepsHeldLockAndStoredOutcomeAndRaisesMachineVersion) {
@@ -153,7 +146,6 @@ TEST_F(ReleasedTest, RollingUpgradeKeepsHeldLockAndStoredOutcomeAndRaisesMachine
              {.environment = {}, .input = "ready\n", .input_stays_open = true}, released_);
   ASSERT_TRUE(holder.AwaitOut("ready")) << holder.err();
   const nlohmann::json held = cluster.Lock("held");
-  EXPECT_NE(cluster.Status()["version"], TENURE_VERSION_STRING);
 
   for (int i = 0; i < 3; ++i) {
     ASSERT_TRUE(Eventually([&] { return cluster.Status()["may_stop_one"] == true; }))

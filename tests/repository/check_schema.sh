@@ -1,5 +1,5 @@
 #!/bin/bash
-# Checks that data and messages of 0.7.0 stay readable: each field must keep its number, type and name.
+# Checks that data and messages of 0.8.0 stay readable: each field must keep its number, type and name.
 # release_schema.txt has one line for each message of that release, with its fields.
 #
 #   tests/repository/check_schema.sh [TREE]
@@ -19,4 +19,4 @@ each_field() { awk -F': |; *' '{ for (i = 2; i < NF; ++i) print $1 ": " $i }' | 
 
 changed=$(comm -23 <(each_field <"$here/release_schema.txt") \
   <(messages "$tree"/src/proto/tenure/v1/*.proto | each_field))
-[ -z "$changed" ] || { printf 'These fields of 0.7.0 were changed or removed:\n%s\n' "$changed"; exit 1; }
+[ -z "$changed" ] || { printf 'These fields of 0.8.0 were changed or removed:\n%s\n' "$changed"; exit 1; }

@@ -15,7 +15,8 @@ from processes import PATIENCE
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
-COMMITS = {'0.3.0': '0df26f51', '0.4.0': 'e452658c', '0.5.0': '3bd4a8c1', '0.6.0': '1a3f9fbd', '0.7.0': '615ebe10'}
+COMMITS = {'0.3.0': '0df26f51', '0.4.0': 'e452658c', '0.5.0': '3bd4a8c1', '0.6.0': '1a3f9fbd', '0.7.0': '615ebe10',
+           '0.8.0': '84acd763'}
 LAST = list(COMMITS)[-1]
 
 
