@@ -50,7 +50,8 @@ TEST_P(EtcdReleasedDataTest, OutcomesAreReplayedHoldersAreSeenAndTokensRise) {
   const process::Result declined = Once({"declined"});
   EXPECT_EQ(declined.out, "declined\n");
   EXPECT_EQ(declined.status, 3);
-  if (GetParam() == "615ebe10") process::ExpectFrozenValues(etcd().Uri());
+  if (GetParam() == "615ebe10" || GetParam() == "84acd763")
+    process::ExpectFrozenValues(etcd().Uri());
 
   // The dead holders' leases have to end first.
   const absl::StatusOr<LockGuard> guard = client.mutex("held").Lock({.wait = kPatience});
@@ -64,7 +65,7 @@ TEST_P(EtcdReleasedDataTest, OutcomesAreReplayedHoldersAreSeenAndTokensRise) {
 }
 INSTANTIATE_TEST_SUITE_P(Releases, EtcdReleasedDataTest,
                          ::testing::Values("16244d8e", "0df26f51", "e452658c", "3bd4a8c1",
-                                           "1a3f9fbd", "615ebe10"),
+                                           "1a3f9fbd", "615ebe10", "84acd763"),
                          [](const auto& each) { return each.param; });
 
 }  // namespace

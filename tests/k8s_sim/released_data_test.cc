@@ -37,7 +37,7 @@ TEST_P(K8sReleasedData, HoldersKeepTheirLeasesForTheirTtlAndTokensRise) {
 }
 INSTANTIATE_TEST_SUITE_P(Releases, K8sReleasedData,
                          ::testing::Values("0df26f51", "e452658c", "3bd4a8c1", "1a3f9fbd",
-                                           "615ebe10"),
+                                           "615ebe10", "84acd763"),
                          [](const auto& each) { return each.param; });
 
 }  // namespace

@@ -11,7 +11,7 @@ if(TENURE_BUILD_GRPC AND TENURE_BUILD_SQLITE AND NOT TENURE_SANITIZE)
   tenure_script_test(network_scripts.dns COMMAND python3 -B dns_test.py ${PROJECT_BINARY_DIR}/bin
     DEPS tenure_program PROCESS SLOW)
   # tests/process/released.sh runs volunteers/released_test.py, which needs the last release.
-  foreach(subject IN ITEMS churn crashes moves recipes start)
+  foreach(subject IN ITEMS churn crashes moves recipes released_data start)
     tenure_script_test(network_scripts.volunteers_${subject}
       COMMAND python3 -B volunteers/${subject}_test.py ${PROJECT_BINARY_DIR}/bin
       DEPS tenure_program replica_program PROCESS SLOW)

@@ -70,9 +70,9 @@ class Pod:
 
     process: subprocess.Popen[str]
 
-    def __init__(self, platform: 'Platform', number: int, variables: Variables) -> None:
+    def __init__(self, platform: 'Platform', number: int, variables: Variables, name: str | None = None) -> None:
         gateway = _IPV6 if platform.ipv6 else _IPV4
-        self.name = f'shop-{secrets.token_hex(4)}'
+        self.name = name or f'shop-{secrets.token_hex(4)}'
         self.number = number
         self.ip = str(gateway.ip + number)
         self.variables = dict(variables)

@@ -32,7 +32,7 @@ class ReleasedData(unittest.TestCase):
 
     def test_outcomes_are_replayed_and_fences_hold(self):
         connect = functools.partial(psycopg.connect, self.server.direct)
-        for commit in 'e452658c', '3bd4a8c1', '1a3f9fbd', '615ebe10':
+        for commit in 'e452658c', '3bd4a8c1', '1a3f9fbd', '615ebe10', '84acd763':
             with self.subTest(commit):
                 self.load(commit)
                 with connect() as connection:

@@ -36,6 +36,27 @@ inline void ExpectFrozenValues(const std::string& endpoints) {
   EXPECT_GT(nlohmann::json::parse(written.out), primary["revision"]);
 }
 
+// Checks that the reservations keep other callers out, and let their ids pass. After a restore, a
+// reservation no longer proves that nobody else has had the lock.
+inline void ExpectFrozenReservations(const std::string& endpoints, bool was_restored = false) {
+  const auto try_lock = [&](std::vector<std::string> name_and_flags) {
+    std::vector<std::string> arguments = std::move(name_and_flags);
+    arguments.insert(arguments.begin(), {"lock", "--try"});
+    arguments.insert(arguments.end(), {"--", "true"});
+    return RunTenure(std::move(arguments), endpoints).status;
+  };
+  EXPECT_EQ(try_lock({"seats/booked"}), 75);
+  EXPECT_EQ(try_lock({"seats/booked", "--reservation=booking-8"}), 75);
+  EXPECT_EQ(try_lock({"seats/booked", "--reservation=booking-7"}), 0);
+  EXPECT_EQ(try_lock({"seats/booked", "--reservation=booking-7", "--must-be-reserved"}),
+            was_restored ? 75 : 0);
+  EXPECT_EQ(try_lock({"job/paused"}), 75);
+  EXPECT_EQ(try_lock({"seats/cancelled"}), 0);
+  const Result read = RunTenure({"inspect", "lock", "seats/booked", "--json"}, endpoints);
+  ASSERT_EQ(read.status, 0) << read.err;
+  EXPECT_EQ(nlohmann::json::parse(read.out)["reserved"]["value"], "alice");
+}
+
 }  // namespace tenure::process
 
 #endif  // TENURE_TESTS_PROCESS_FROZEN_H_

@@ -89,6 +89,7 @@ TEST_P(ReleasedClusterTest, AnyMajorityKeepsOutcomesTokensAndLimits) {
     EXPECT_THAT(Run({"limit"}).out, ::testing::ContainsRegex("sessions +4321 "));
   }
   if (frozen.machine_version >= 6) ExpectFrozenValues(endpoints_);
+  if (frozen.machine_version >= 7) ExpectFrozenReservations(endpoints_);
   // The leader raises the version only when all members have answered.
   const std::uint32_t version =
       numbers.size() == 3 ? kNewestMachineVersion : frozen.machine_version;
@@ -98,8 +99,8 @@ INSTANTIATE_TEST_SUITE_P(
     Releases, ReleasedClusterTest,
     ::testing::Combine(::testing::Values(FrozenCluster{"ff9c2bd", 1}, FrozenCluster{"e97468a", 2},
                                          FrozenCluster{"16244d8e", 3}, FrozenCluster{"0df26f51", 4},
-                                         FrozenCluster{"e452658c", 5},
-                                         FrozenCluster{"615ebe10", 6}),
+                                         FrozenCluster{"e452658c", 5}, FrozenCluster{"615ebe10", 6},
+                                         FrozenCluster{"84acd763", 7}),
                        ::testing::Values("123", "12", "13")),
     [](const auto& each) {
       return std::get<0>(each.param).commit + "_members_" + std::get<1>(each.param);

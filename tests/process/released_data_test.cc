@@ -25,8 +25,10 @@ class ReleasedFileTest : public ProcessTest, public ::testing::WithParamInterfac
     const Result declined = Once("declined");
     EXPECT_EQ(declined.out, "declined\n");
     EXPECT_EQ(declined.status, 3);
-    if (GetParam() == "615ebe10") ExpectFrozenValues(address_);
+    if (HasValues()) ExpectFrozenValues(address_);
   }
+  static bool HasReservations() { return GetParam() == "84acd763"; }
+  static bool HasValues() { return GetParam() == "615ebe10" || HasReservations(); }
   Result Once(const std::string& key) const { return RunFrozenOnce(address_, {key}); }
 
   const std::string address_ = absl::StrCat("127.0.0.1:", FreePorts(1)[0]);
@@ -57,11 +59,16 @@ TEST_P(ReleasedDataTest, OutcomesAreReplayedAndTokensRise) {
   const std::int64_t earlier = std::strtoll(Text("token").c_str(), nullptr, 10);
   ASSERT_GT(earlier, 0);
   EXPECT_GT(std::strtoll(lock.out.c_str(), nullptr, 10), earlier);
+  if (HasReservations()) {
+    ExpectFrozenReservations(address_);
+    EXPECT_EQ(RunTenure({"lock", "seats/late", "--try", "--", "true"}, address_).status, 75);
+    EXPECT_EQ(RunTenure({"lock", "pool", "--permits=4/4", "--", "true"}, address_).status, 0);
+  }
 }
 INSTANTIATE_TEST_SUITE_P(Releases, ReleasedDataTest,
                          ::testing::Values("ff9c2bd", "e97468a", "16244d8e", "0df26f51", "e452658c",
-                                           "e452658c_restarted", "3bd4a8c1", "1a3f9fbd",
-                                           "615ebe10"),
+                                           "e452658c_restarted", "3bd4a8c1", "1a3f9fbd", "615ebe10",
+                                           "84acd763"),
                          NameOfFile);
 
 using ReleasedBackupTest = ReleasedFileTest;
@@ -79,10 +86,11 @@ TEST_P(ReleasedBackupTest, RestoreKeepsOutcomesLimitsQuotasAndHistory) {
   EXPECT_THAT(RunTenure({"limit"}, address_).out, ::testing::HasSubstr("4321"));
   EXPECT_THAT(RunTenure({"quota"}, address_).out, ::testing::HasSubstr("orders/"));
   EXPECT_THAT(RunTenure({"history", "led"}, address_).out, ::testing::HasSubstr("granted"));
+  if (HasReservations()) ExpectFrozenReservations(address_, /*was_restored=*/true);
 }
 INSTANTIATE_TEST_SUITE_P(Releases, ReleasedBackupTest,
                          ::testing::Values("format_1", "16244d8e", "0df26f51", "e452658c",
-                                           "3bd4a8c1", "1a3f9fbd", "615ebe10"),
+                                           "3bd4a8c1", "1a3f9fbd", "615ebe10", "84acd763"),
                          NameOfFile);
 
 }  // namespace

@@ -16,5 +16,6 @@ trap 'kill $member' EXIT
 store_outcome paid "paid 42" 0
 store_outcome declined declined 3
 store_values
+store_reservations
 # The backup has a held lock, a leader and an attempt.
 "$tenure" lock held -- "$tenure" elect led -- "$tenure" once running -- "$tenure" backup "$3"

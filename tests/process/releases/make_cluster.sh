@@ -33,6 +33,7 @@ until "$tenure" member transfer n3; do :; done
 store_outcome paid "paid 42" 0
 store_outcome declined declined 3
 store_values
+store_reservations
 
 # The files `keys` and `tokens` have what the cluster has acknowledged.
 touch keys tokens

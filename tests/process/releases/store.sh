@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154
-# What all frozen data has. Set `tenure` to the release's program. tests/process/frozen.h has the checks.
+# What frozen data has. Set `tenure` to the release's program. tests/process/frozen.h has the checks.
 
 # The words of COMMAND are its fingerprint. So the tests run the same words, without the variables.
 store_outcome() {  # KEY OUTPUT STATUS [FLAG...]
@@ -12,4 +12,12 @@ store_values() {
   "$tenure" value set db/empty ''
   "$tenure" value set db/erased old
   "$tenure" value erase db/erased
+}
+
+# A reservation runs on cluster time, which stands still in a frozen file.
+store_reservations() {
+  "$tenure" lock seats/booked --reservation=booking-7 --reserve-for=24h --value=alice -- true
+  "$tenure" lock job/paused --reserve-for=24h -- true
+  "$tenure" lock seats/cancelled --reservation=booking-8 --reserve-for=24h -- true
+  "$tenure" lock seats/cancelled --reservation=booking-8 --must-be-reserved --reserve-for=0 -- true
 }
