@@ -2,7 +2,9 @@
 import ctypes
 import pathlib
 import re
+import runpy
 import unittest
+from unittest import mock
 
 from tenure import __version__, _c, errors
 
@@ -22,9 +24,15 @@ class Interface(unittest.TestCase):
             result, parameters = re.search(rf'^function \S+ (.*) tenure_{name}\((.*)\)$', RECORDED, re.M).groups()
             self.assertEqual(signature, ''.join(map(letter_of, [result, *parameters.split(', ')])), name)
 
+    def test_import_says_what_to_install_if_the_library_lacks_a_function(self):
+        functions = {f'tenure_{name}' for name in _c.SIGNATURES}
+        for missing in functions:
+            with mock.patch('ctypes.CDLL', return_value=mock.Mock(spec=list(functions - {missing}))):
+                with self.assertRaisesRegex(ImportError, f"{missing}.*Install Tenure's wheel"):
+                    runpy.run_path(_c.__file__, run_name='tenure._c')
+
     def test_structs(self):
-        structs = ctypes.Structure.__subclasses__()
-        structs = [each for each in structs if each.__module__ == _c.__name__]
+        structs = [each for each in ctypes.Structure.__subclasses__() if each in vars(_c).values()]
         self.assertEqual(len(structs), 9)
         for struct in structs:
             name = 'tenure' + re.sub('([A-Z])', r'_\1', struct.__name__).lower()

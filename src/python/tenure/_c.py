@@ -85,16 +85,6 @@ class GroupOptions(Structure):
                 ("context", c_void_p), ("hold_limit_ms", c_int64), ("grace_ms", c_int64), ("on_start", StartWork)]
 
 
-# A wheel has its own library.
-_BUNDLED = os.path.join(os.path.dirname(os.path.dirname(__file__)), "_tenure_native", "libtenure_c.so.1")
-try:
-    lib = ctypes.CDLL(_BUNDLED if os.path.exists(_BUNDLED) else "libtenure_c.so.1")
-    lib.tenure_set_value  # an earlier release lacks it
-except (OSError, AttributeError) as missing:
-    raise ImportError(f"{missing}. Install Tenure's wheel, which has the C library. Or install that library of this "
-                      "release (the package libtenure-c1, or `cmake --install` and `ldconfig`), or add its directory "
-                      "to LD_LIBRARY_PATH") from None
-
 # The result and the arguments of each function: a pointer, a Slice, milliseconds, a code, and so on.
 _TYPES = {"p": c_void_p, "s": Slice, "m": c_int64, "c": c_int, "b": c_bool, "u": c_uint32, "U": c_uint64, "-": None}
 SIGNATURES = {
@@ -128,10 +118,19 @@ SIGNATURES = {
     "signal_queue_watch": "cppUp",
     "guard_reserve_start": "cpmmpp",
 }
-for _name, _signature in SIGNATURES.items():
-    _function = getattr(lib, f"tenure_{_name}")
-    _function.restype, *_arguments = (_TYPES[letter] for letter in _signature)
-    _function.argtypes = _arguments
+
+# A wheel has its own library.
+_BUNDLED = os.path.join(os.path.dirname(os.path.dirname(__file__)), "_tenure_native", "libtenure_c.so.1")
+try:
+    lib = ctypes.CDLL(_BUNDLED if os.path.exists(_BUNDLED) else "libtenure_c.so.1")
+    for _name, _signature in SIGNATURES.items():
+        _function = getattr(lib, f"tenure_{_name}")  # the library of an earlier release lacks some functions
+        _function.restype, *_arguments = (_TYPES[letter] for letter in _signature)
+        _function.argtypes = _arguments
+except (OSError, AttributeError) as missing:
+    raise ImportError(f"{missing}. Install Tenure's wheel, which has the C library. Or install that library of this "
+                      "release (the package libtenure-c1, or `cmake --install` and `ldconfig`), or add its directory "
+                      "to LD_LIBRARY_PATH") from None
 
 Function = Callable[..., Any]
 exiting = False  # then handles are not collected, because daemon threads may still rely on them
