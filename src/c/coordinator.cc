@@ -196,6 +196,18 @@ tenure_code tenure_check_ready_start(tenure_coordinator* coordinator, int64_t ti
   });
 }
 
+tenure_code tenure_cancel_waits(tenure_coordinator* coordinator, tenure_error** error) {
+  return c::Run(error, [&] {
+    c::Arguments arguments;
+    arguments.Given(coordinator, "coordinator");
+    if (!arguments.ok()) return arguments.status();
+    const auto sessions = tenure::client_internal::SessionsOf(coordinator->coordinator);
+    absl::Status refusal = tenure::client_internal::HandleRefusal(sessions.get());
+    if (refusal.ok()) sessions->EndWaits();
+    return refusal;
+  });
+}
+
 tenure_code tenure_shutdown(tenure_coordinator* coordinator, int64_t limit_ms,
                             tenure_error** error) {
   return c::Run(error, [&] {

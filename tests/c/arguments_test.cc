@@ -93,6 +93,7 @@ TEST_F(CArguments, EachWrongArgumentGivesAnError) {
   ExpectEachRefused(tenure_forget, c_, x_, x_, 1000);
   ExpectEachRefused(tenure_start_replica, nullptr, &coordinator);
   ExpectEachRefused(tenure_check_ready, c_, 1000, nullptr, nullptr);
+  ExpectEachRefused(tenure_cancel_waits, c_);
   ExpectEachRefused(tenure_shutdown, c_, 1000);
   ExpectEachRefused(tenure_guard_check, held);
   ExpectEachRefused(tenure_guard_extend, held, 0);

@@ -9,8 +9,7 @@ import itertools
 import os
 import sys
 import threading
-import time
-from typing import Any, Callable, Collection, Iterator, Sequence, TypeVar, cast
+from typing import Any, Callable, Iterator, Sequence, TypeVar, cast
 
 from . import _c, _pool_jobs, errors
 from ._call_thread import CallThread, on_new_thread
@@ -289,29 +288,6 @@ class Worker:
 
 def code_for_c(failure: errors.Error | None, into: object) -> int:
     return 0 if failure is None else _c.new_error(failure, into)
-
-
-def close_all(workers: Collection[Worker]) -> None:
-    """All drain at the same time."""
-    for worker in workers:
-        worker._begin_to_close()
-    for worker in workers:
-        worker.close()
-
-
-def close_at_exit() -> None:
-    """Leaves a worker open if one of its functions outlasts the drain timeout, so that the process can end."""
-    workers = [each for each in running.copy().values() if each._pid == os.getpid()]
-    began_s = time.monotonic()
-    for worker in workers:
-        worker._begin_to_close()
-    for worker in workers:
-        while worker._calls and time.monotonic() - began_s < 1 + worker._drain_timeout_ms / 1000:
-            time.sleep(0.01)
-        if worker._calls:
-            log.warning("%s: the process exits while your function still runs", worker._title)
-        else:
-            worker.close()
 
 
 def _on_error(context: int, error: int) -> None:

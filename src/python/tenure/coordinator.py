@@ -10,7 +10,7 @@ import threading
 import weakref
 from typing import Any, Callable, Mapping
 
-from . import _c, _databases, _hold, _pool_jobs, _worker, errors
+from . import _c, _databases, _drain, _hold, _pool_jobs, _worker, errors
 from ._c import Duration, Text, lib
 from ._call_thread import on_new_thread
 from ._call import Call
@@ -202,10 +202,15 @@ class Coordinator:
 
         Drain your requests first, because their calls fail from now on.
 
-        It waits for the functions of electors and groups without a limit. Then it waits up to half of `limit` for the
-        idempotent functions and `with` blocks of other threads. Work that goes on after that keeps all locks until it
-        ends, although their guards turn invalid. The cluster gets the rest of `limit`. A warning says if others must
-        wait. Inside a function of an elector or a group, it returns at once and goes on in the background.
+        It first waits for the functions of electors and groups, without a limit. They can still take locks meanwhile.
+        When all that still run have passed their `drain_timeout`, it cancels the waits, and goes on waiting for the
+        functions.
+
+        Then it waits up to half of `limit` for the idempotent functions and `with` blocks of other threads. Work that
+        goes on after that keeps all locks until it ends, although their guards turn invalid. The cluster gets the rest
+        of `limit`. A warning says if others must wait.
+
+        Inside a function of an elector or a group, it returns at once and goes on in the background.
         """
         limit_ms = _c.milliseconds(limit)
         handle = self._handle
@@ -216,7 +221,7 @@ class Coordinator:
         if self._is_called_back():
             on_new_thread(functools.partial(self.close, limit))
             return
-        _worker.close_all(_worker.workers_of(handle))
+        _drain.close_all(_worker.workers_of(handle))
         with self._closing():
             if self._handle is None:
                 return
@@ -239,7 +244,7 @@ class Coordinator:
         if is_called_back:
             return
         if is_inside_work:
-            ended = on_new_thread(functools.partial(_worker.close_all, workers))
+            ended = on_new_thread(functools.partial(_drain.close_all, workers))
         await asyncio.wrap_future(ended)
 
     def __enter__(self) -> Coordinator:
@@ -335,7 +340,7 @@ def start_replica(settings: Mapping[str, Text] = {}, *, read_environment: bool =
 def _close_at_exit() -> None:
     """Leaves a coordinator open if a daemon thread still works under its lock. That lock ends with its lease."""
     try:
-        _worker.close_at_exit()
+        _drain.close_at_exit()
         for hold in _hold.held.copy():
             if hold.thread == threading.get_ident() and not hold.guard.inherited:  # its block can no longer go on
                 hold.drop()

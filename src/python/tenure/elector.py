@@ -130,6 +130,8 @@ class Elector(_worker.Worker):
                 if self._handle is not None:
                     _c.call(lib.tenure_elector_check, self._handle)
         except errors.Error as failure:
+            if self._closing and isinstance(failure, errors.Cancelled):
+                return  # the coordinator's close() has cancelled the waits, which is no failure of the elector
             self._failure = failure
             self._ended.set()
 

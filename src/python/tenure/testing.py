@@ -4,7 +4,7 @@ from __future__ import annotations
 import contextlib
 from typing import ContextManager, Iterator
 
-from . import _c, _hold, _worker, coordinator, errors
+from . import _c, _drain, _hold, _worker, coordinator, errors
 from ._c import Text, lib
 from ._scopes import Scopes
 from .signal import wait_for
@@ -63,7 +63,7 @@ def fresh_state() -> Iterator[State]:
         yield State(coordinator.open("memory:"), holds)
     finally:
         try:
-            _worker.close_all([each for each in _worker.running.copy().values() if each not in workers])
+            _drain.close_all([each for each in _worker.running.copy().values() if each not in workers])
             for each in list(coordinator._open):
                 each.close()
         finally:

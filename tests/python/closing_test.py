@@ -1,0 +1,119 @@
+"""What the coordinator's close() waits for, and what it cancels."""
+import asyncio
+import concurrent.futures
+import queue
+import threading
+import unittest
+
+import tenure.testing
+from fixtures import OnCluster, OnMemory
+from processes import PATIENCE
+
+
+class WaitsOfWorkers(OnMemory):
+    """A worker's function waits for the lock `report`, which the test holds."""
+
+    def setUp(self):
+        super().setUp()
+        self.began, self.outcomes = threading.Event(), queue.Queue()
+        self.background = concurrent.futures.ThreadPoolExecutor()
+        self.addCleanup(self.background.shutdown, wait=False)
+
+    def write_report(self, *ignored):
+        self.began.set()
+        try:
+            with self.c.lock('report', wait=PATIENCE):
+                self.outcomes.put('written')
+        except tenure.Error as error:
+            self.outcomes.put(type(error).__name__)
+
+    async def in_thread(self, guard):
+        await asyncio.to_thread(self.write_report)
+
+    async def assert_close_cancels(self, start, function):
+        self.c.lock('report').acquire()
+        worker = start('w', function, drain_timeout=0.05, on_error=id)
+        await asyncio.to_thread(self.began.wait)
+        waiter = asyncio.create_task(worker.wait_async())
+        with self.assertLogs('tenure') as logs:
+            await self.c.close_async()
+        self.assertEqual(self.outcomes.get_nowait(), 'Cancelled')
+        self.assertRegex(logs.output[0], "'w' still runs.*cancelled all waits")
+        self.assertTrue(await waiter)
+
+    def join(self, name, work, **options):
+        return self.c.work_group(name, work, partitions=1, **options)
+
+    async def test_close_cancels_the_wait_of_a_blocking_lead(self):
+        await self.assert_close_cancels(self.c.elector, self.write_report)
+
+    async def test_close_cancels_the_wait_in_the_thread_of_an_async_lead(self):
+        await self.assert_close_cancels(self.c.elector, self.in_thread)
+
+    async def test_close_cancels_the_wait_of_blocking_work(self):
+        await self.assert_close_cancels(self.join, self.write_report)
+
+    async def test_close_cancels_the_wait_in_the_thread_of_async_work(self):
+        await self.assert_close_cancels(self.join, self.in_thread)
+
+    def test_end_of_a_fresh_state_cancels_the_wait(self):
+        with self.assertLogs('tenure'), tenure.testing.fresh_state():
+            self.c.lock('report').acquire()
+            self.c.elector('e', self.write_report, drain_timeout=0.05, on_error=id)
+            self.began.wait()
+        self.assertEqual(self.outcomes.get_nowait(), 'Cancelled')
+
+    def start_overdue_elector(self):
+        """Returns its term, whose function waits for the lock. It is lost as soon as it is told to stop."""
+        terms = queue.Queue()
+        self.elector = self.c.elector('overdue', lambda term: self.write_report(terms.put(term)), drain_timeout=0,
+                                      on_error=id)
+        return terms.get(timeout=PATIENCE)
+
+    def assert_wait_goes_on(self, term, closing):
+        self.assertTrue(term.lost.wait(PATIENCE))
+        self.assertFalse(concurrent.futures.wait([closing], 0.2).done)
+        self.assertTrue(self.outcomes.empty())
+
+    def test_leader_within_its_drain_timeout_can_lock_beside_an_overdue_one(self):
+        leads, may_write = threading.Event(), threading.Event()
+        self.addCleanup(may_write.set)
+
+        def lead(term):
+            leads.set()
+            may_write.wait()
+            with self.c.lock('last write'):
+                self.outcomes.put('last write')
+
+        self.c.lock('report').acquire()
+        term = self.start_overdue_elector()
+        self.c.elector('patient', lead, drain_timeout=None)
+        leads.wait()
+        closing = self.background.submit(self.c.close)
+        self.assert_wait_goes_on(term, closing)
+        with self.assertLogs('tenure'):
+            may_write.set()
+            closing.result(PATIENCE)
+        self.assertEqual(list(self.outcomes.queue), ['last write', 'Cancelled'])
+
+    def test_close_of_one_elector_cancels_nothing(self):
+        with self.c.lock('report'):
+            term = self.start_overdue_elector()
+            closing = self.background.submit(self.elector.close)
+            self.assert_wait_goes_on(term, closing)
+        closing.result(PATIENCE)
+        self.assertEqual(self.outcomes.get_nowait(), 'written')
+
+
+class Exit(OnCluster):
+    def test_exit_cancels_the_wait_of_a_lead_and_resigns(self):
+        with self.c.lock('report'):
+            self.finish(self.start('''
+                leads = tenure.Signal()
+                c.elector('stuck', lambda term: leads.set() or c.lock('report').acquire(), drain_timeout=0)
+                leads.wait()'''))
+        self.assertIsNone(self.c.leader('stuck'))
+
+
+if __name__ == '__main__':
+    unittest.main()
