@@ -285,6 +285,10 @@ uint64_t tenure_guard_fence(const tenure_guard* guard);
 // TENURE_OK while the guard certainly holds, also right after a pause of the process. Otherwise the
 // error says why not. Costs two clock readings.
 tenure_code tenure_guard_check(const tenure_guard* guard, tenure_error** error);
+// True if the guard is that of a lock which the cluster certainly still keeps for this process.
+// Unlike tenure_guard_check, it stays true when tenure_shutdown has only made the guard invalid. So
+// at the end of a `scoped` block, it says whether the lock has protected the whole block.
+bool tenure_guard_holds_lock(const tenure_guard* guard);
 // How long the guard still holds without another renewal of the lease, and without
 // tenure_guard_extend. 0 if it does not hold. It leaves an attempt's deadline out.
 int64_t tenure_guard_remaining_ms(const tenure_guard* guard);

@@ -2,6 +2,7 @@
 
 #include "c/arguments.h"
 #include "c/boundary.h"
+#include "client/session/grant.h"
 #include "tenure/errors.h"
 
 namespace c = tenure::c;
@@ -81,6 +82,12 @@ tenure_code tenure_guard_check(const tenure_guard* guard, tenure_error** error) 
     arguments.Given(guard, "guard");
     return arguments.ok() ? guard->status() : arguments.status();
   });
+}
+
+bool tenure_guard_holds_lock(const tenure_guard* guard) {
+  if (guard == nullptr || guard->lock.token() == 0) return false;
+  const auto& grant = tenure::client_internal::Grant::Of(guard->lock);
+  return !grant.core()->InForkedChild() && grant.IsHeld();
 }
 
 int64_t tenure_guard_remaining_ms(const tenure_guard* guard) {

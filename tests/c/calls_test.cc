@@ -175,5 +175,34 @@ TEST_F(CCall, StartBlocksUntilTheGrantOrItsLimitAndTheWaitGoesOn) {
   tenure_call_free(second);
 }
 
+TEST_F(CCall, CancelWaitsEndsPresentAndLaterWaitsAndReleasesNothing) {
+  tenure_guard* const held = Lock("x");
+  tenure_call* const waiting = StartLock();
+  EXPECT_EQ(tenure_cancel_waits(c_, error()), TENURE_OK);
+  EXPECT_EQ(Await(waiting), TENURE_CANCELLED);
+  tenure_call* const later = StartLock();
+  EXPECT_EQ(Await(later), TENURE_CANCELLED);
+  EXPECT_EQ(tenure_guard_check(held, error()), TENURE_OK);
+  EXPECT_EQ(tenure_shutdown(c_, kPatienceMs, error()), TENURE_OK) << message();
+  tenure_call_free(later);
+  tenure_call_free(waiting);
+  tenure_guard_free(held);
+}
+
+TEST_F(CCall, ScopedLockThatOutlastsAShutdownIsInvalidButHeld) {
+  tenure_lock_options options;
+  tenure_lock_options_init(&options, sizeof(options));
+  options.scoped = true;
+  tenure_guard* guard = nullptr;
+  ASSERT_EQ(tenure_lock(c_, x_, &options, &guard, error()), TENURE_OK);
+  std::jthread([this] { tenure_shutdown(c_, 0, nullptr); }).join();
+  EXPECT_EQ(tenure_guard_check(guard, error()), TENURE_ABORTED);
+  EXPECT_TRUE(tenure_guard_holds_lock(guard));
+  EXPECT_EQ(tenure_unlock(guard, kPatienceMs, error()), TENURE_OK) << message();
+  EXPECT_FALSE(tenure_guard_holds_lock(guard));
+  EXPECT_FALSE(tenure_guard_holds_lock(nullptr));
+  tenure_guard_free(guard);
+}
+
 }  // namespace
 }  // namespace tenure::c

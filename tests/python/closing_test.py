@@ -1,7 +1,9 @@
 """What the coordinator's close() waits for, and what it cancels."""
 import asyncio
 import concurrent.futures
+import contextlib
 import queue
+import select
 import threading
 import unittest
 
@@ -103,6 +105,98 @@ class WaitsOfWorkers(OnMemory):
             self.assert_wait_goes_on(term, closing)
         closing.result(PATIENCE)
         self.assertEqual(self.outcomes.get_nowait(), 'written')
+
+
+class BlocksThatOutlastClose(unittest.TestCase):
+    @contextlib.contextmanager
+    def coordinator(self):
+        """It shares an empty state with `self.other`."""
+        with tenure.testing.fresh_state() as self.state:
+            self.other = tenure.open('memory:')
+            yield tenure.open('memory:')
+
+    def close_past_its_limit(self, c):
+        with self.assertLogs('tenure'), concurrent.futures.ThreadPoolExecutor() as pool:
+            pool.submit(c.close, 0.01).result()
+
+    def test_idempotent_function_around_the_block_pays_once(self):
+        payments = []
+
+        def pay(attempt):
+            with c.lock('account'):
+                payments.append(attempt.number)
+                self.close_past_its_limit(c)
+                self.assertRaises(tenure.Aborted, self.other.lock('account', wait=0).acquire)
+            return b'paid'
+
+        with self.coordinator() as c:
+            for caller in c, self.other:
+                self.assertEqual(caller.idempotent('s').execute('k', '', pay), b'paid')
+        self.assertEqual(payments, [1])
+
+    def test_async_block_succeeds_also_if_it_leaves_a_thread(self):
+        async def block(leaves_a_thread):
+            began, may_end = threading.Event(), threading.Event()
+            try:
+                async with c.lock('a'):
+                    self.close_past_its_limit(c)
+                    if leaves_a_thread:
+                        job = asyncio.get_running_loop().run_in_executor(None, lambda: began.set() or may_end.wait())
+                        began.wait()
+                        job.cancel()
+            finally:
+                may_end.set()
+
+        for leaves_a_thread in False, True:
+            with self.coordinator() as c:
+                asyncio.run(block(leaves_a_thread))
+                self.other.lock('a', wait=PATIENCE).acquire()
+
+    def test_blocks_that_are_entered_by_hand_succeed(self):
+        with self.coordinator() as c:
+            lock = c.lock('a', shared=True)
+            lock.__enter__()
+            lock.__enter__()
+            self.close_past_its_limit(c)
+            lock.__exit__(None, None, None)
+            lock.__exit__(None, None, None)
+
+    def looks(self):
+        return {'valid': lambda guard: guard.valid, 'check': lambda guard: guard.check(),
+                'extend': lambda guard: guard.extend(), 'remaining': lambda guard: guard.remaining(),
+                'await_stop': lambda guard: guard.await_stop(0),
+                'await_stop_async': lambda guard: asyncio.run(guard.await_stop_async(0)),
+                'lost': lambda guard: bool(guard.lost), 'stop': lambda guard: guard.stop.wait(0),
+                'wait_async': lambda guard: asyncio.run(guard.lost.wait_async(0))}
+
+    def test_block_that_has_only_seen_its_guard_valid_succeeds(self):
+        with self.coordinator() as c, c.lock('a') as guard:
+            for look in self.looks().values():
+                look(guard)
+            self.close_past_its_limit(c)
+
+    def test_block_that_has_seen_its_guard_invalid_raises(self):
+        looks = {**self.looks(), 'fileno': lambda guard: select.select([guard.lost], [], [], 0),
+                 'cancel': lambda guard: self.other.lock('a', cancel=guard.stop).acquire()}
+        for name, look in looks.items():
+            with self.subTest(name), self.coordinator() as c:
+                with self.assertRaises(tenure.Aborted) as raised, c.lock('a') as guard:
+                    self.close_past_its_limit(c)
+                    with contextlib.suppress(tenure.Error):
+                        look(guard)
+                self.assertTrue(raised.exception.ownership_lost)
+
+    def test_block_whose_lock_is_lost_raises_although_it_has_not_looked(self):
+        with self.coordinator() as c, self.assertRaises(tenure.Error) as raised, c.lock('a'):
+            self.state.lose_lock('a')
+            self.close_past_its_limit(c)
+        self.assertTrue(raised.exception.ownership_lost)
+
+    def test_block_whose_lock_is_lost_after_the_close_raises(self):
+        with self.coordinator() as c, self.assertRaises(tenure.Error) as raised, c.lock('a', hold_limit=0.5):
+            self.close_past_its_limit(c)
+            self.other.lock('a', wait=PATIENCE).acquire()
+        self.assertTrue(raised.exception.ownership_lost)
 
 
 class Exit(OnCluster):

@@ -284,7 +284,7 @@ class Blocks(OnMemory):
             self.assertTrue(ended)
 
     async def test_close_does_not_wait_for_its_own_thread(self):
-        with self.assertNoLogs('tenure'), self.assertRaises(tenure.Aborted), self.c.lock('a'):
+        with self.assertNoLogs('tenure'), self.c.lock('a'):
             self.c.close(None)
 
     async def test_close_async_does_not_wait_for_its_own_task(self):

@@ -117,7 +117,7 @@ SIGNATURES = {
     "partition_end": "-pp", "signal_queue_free": "-p", "signal_queue_new": "cppp", "signal_queue_pop": "Up",
     "signal_queue_watch": "cppUp",
     "guard_reserve_start": "cpmmpp",
-    "cancel_waits": "cpp",
+    "cancel_waits": "cpp", "guard_holds_lock": "bp",
 }
 
 # A wheel has its own library.

@@ -48,6 +48,7 @@ class Hold:
         self.allows_uncommitted = allow_uncommitted
         self._watch: Watch | None = None
         self.guard = _c.Handle(lib.tenure_guard_free)
+        self._is_seen_invalid = False
         self._task = 0
         self._call = Call()
 
@@ -89,7 +90,7 @@ class Hold:
 
     def failure_of_block(self, raised: object) -> errors.Error | None:
         """The lock's loss, or else what is wrong with a block that has not `raised`. Call it before end_block()."""
-        loss = self.loss()
+        loss = self.loss_for_block()
         if loss or raised is not None or self._watch is None or self.allows_uncommitted:
             return loss
         if not self._watch.has_writes(self.jobs.unfinished() if self.jobs else ()):
@@ -110,6 +111,15 @@ class Hold:
         except errors.Error as error:
             return error.with_traceback(None)
         return None
+
+    def note_seen_invalid(self) -> None:
+        self._is_seen_invalid = True
+
+    def loss_for_block(self) -> errors.Error | None:
+        """close() only makes the guard invalid. That fails a block only if it may have stopped halfway for it."""
+        if not self._is_seen_invalid and lib.tenure_guard_holds_lock(self.guard):
+            return None
+        return self.loss()
 
     def unlock(self, timeout_ms: int = _UNLOCK_TIMEOUT_MS) -> None:
         if longest_block_ms() != _c.FOREVER:

@@ -2,6 +2,7 @@ from __future__ import annotations
 
 import ctypes
 import typing
+from typing import Callable
 
 from . import _c, errors
 from ._c import Duration, lib
@@ -15,36 +16,37 @@ class Guard:
     fence: The number to send instead under a shared lock. For other guards it is the token.
     """
 
-    def __init__(self, guard: object) -> None:
+    def __init__(self, guard: object, on_seen_invalid: Callable[[], object] | None = None) -> None:
         self.token: int = lib.tenure_guard_token(guard)
         self.fence: int = lib.tenure_guard_fence(guard)
         self._guard = guard  # None when the library has taken it back
+        self._on_seen_invalid = on_seen_invalid
         self._signals: dict[str, Signal] = {}
         self._mutex = _c.Mutex()
 
     def check(self) -> None:
         """Raises an Error that says why, unless this process certainly holds the guard."""
-        with self._mutex():
-            _c.call(lib.tenure_guard_check, self._get())
+        self._call(lib.tenure_guard_check)
 
     def extend(self, at_least: Duration = 0) -> None:
         """Says that the work makes progress: its `hold_limit` begins again. Raises like check(), so a late call fails.
 
         at_least: Replaces a shorter limit until the next call. Pass it before a long step.
         """
-        with self._mutex():
-            _c.call(lib.tenure_guard_extend, self._get(), _c.milliseconds(at_least))
+        self._call(lib.tenure_guard_extend, _c.milliseconds(at_least))
 
     def remaining(self) -> float:
         """For how many seconds it stays valid without another renewal of the lease, and without extend()."""
         with self._mutex():
-            return int(lib.tenure_guard_remaining_ms(self._guard)) / 1000
+            remaining_ms = int(lib.tenure_guard_remaining_ms(self._guard))
+        self._tell(is_valid=remaining_ms > 0)
+        return remaining_ms / 1000
 
     @property
     def valid(self) -> bool:
         """True while this process certainly holds the guard, also right after a pause of the process."""
         with self._mutex():
-            return not lib.tenure_guard_check(self._guard, None)
+            return self._tell(is_valid=not lib.tenure_guard_check(self._guard, None))
 
     @property
     def lost(self) -> Signal:
@@ -63,6 +65,21 @@ class Guard:
     async def await_stop_async(self, timeout: Duration = None) -> bool:
         return not self.valid or await self.stop.wait_async(timeout) or not self.valid
 
+    def _tell(self, is_valid: bool) -> bool:
+        """Every answer about the guard's validity passes through here on its way to the program."""
+        if not is_valid and self._on_seen_invalid is not None:
+            self._on_seen_invalid()
+        return is_valid
+
+    def _call(self, function: _c.Function, *arguments: object) -> None:
+        """Calls a function that fails if the guard is invalid."""
+        try:
+            with self._mutex():
+                _c.call(function, self._get(), *arguments)
+        except errors.Error:
+            self._tell(is_valid=False)
+            raise
+
     def _get(self) -> object:
         if self._guard is None:
             raise errors.FailedPrecondition("the function that got this guard has ended", ownership_lost=True)
@@ -78,7 +95,8 @@ class Guard:
     def _signal(self, name: str) -> Signal:
         with self._mutex():
             if name not in self._signals:
-                self._signals[name] = Signal._following(getattr(lib, f"tenure_guard_{name}")(self._guard))
+                signal = getattr(lib, f"tenure_guard_{name}")(self._guard)
+                self._signals[name] = Signal._following(signal, self._on_seen_invalid)
             return self._signals[name]
 
     def _give_back(self) -> None:

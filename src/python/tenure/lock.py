@@ -40,7 +40,7 @@ class LockGuard(Guard):
         token, fence = _ForFencing(), _ForFencing()
 
     def __init__(self, hold: Hold) -> None:
-        super().__init__(hold.guard)
+        super().__init__(hold.guard, hold.note_seen_invalid)
         self._hold = hold
 
     def reserve(self, lasts: Duration, timeout: Duration = 5) -> None:
@@ -133,6 +133,11 @@ class Lock:
     The end of the block releases the lock. It raises an Error with `ownership_lost` if the lock was lost meanwhile,
     unless the block has raised an exception of its own. Threads and tasks may share a Lock. Their blocks contend like
     processes.
+
+    If the coordinator is closed while the block runs, the guard turns invalid, but the lock stays held until the block
+    ends. Such a block succeeds, unless the program has seen that the guard is invalid, because it may then have stopped
+    halfway. It sees that through `valid`, check(), extend(), remaining(), await_stop(), `lost` or `stop`. If you pass
+    one of these two signals as `cancel`, or take its fileno(), it counts as seen.
 
     It raises FailedPrecondition if the block leaves writes to a later commit of Django or SQLAlchemy, unless the
     program has read the guard's `token` or `fence`. Let that exception pass, so that the transaction is rolled back.
@@ -252,7 +257,7 @@ class Lock:
                 return None
             if len(self._by_hand) == 1:
                 return self._by_hand.popitem()[0]
-            losses = [loss for hold in self._by_hand if hold in held and (loss := hold.loss())]
+            losses = [loss for hold in self._by_hand if hold in held and (loss := hold.loss_for_block())]
             self._ended += 1
             over = list(self._by_hand) if self._ended == len(self._by_hand) else []
             if not over and self._ended > _SURPLUS_MAX and not losses and held.issuperset(self._by_hand):

@@ -8,6 +8,7 @@ import select
 import sys
 import threading
 import time
+from typing import Callable
 
 from . import _c, errors
 from ._c import Duration, lib
@@ -92,13 +93,16 @@ def _copy_of(signal: object) -> _c.Handle:
 class Signal:
     """An event that is set once, like threading.Event: a loss, or a request to stop. It can cancel any wait."""
 
+    _on_seen: Callable[[], object] | None = None
+
     def __init__(self) -> None:
         self._handle = _c.make(lib.tenure_signal_free, lib.tenure_signal_new)
 
     @classmethod
-    def _following(cls, signal: object) -> Signal:
+    def _following(cls, signal: object, on_seen: Callable[[], object] | None) -> Signal:
+        """`on_seen` is called when the program finds the signal set, or hands it to something that could."""
         made = cls.__new__(cls)
-        made._handle = _copy_of(signal)
+        made._handle, made._on_seen = _copy_of(signal), on_seen
         return made
 
     def set(self) -> None:
@@ -106,7 +110,7 @@ class Signal:
         lib.tenure_signal_fire(self._handle)
 
     def is_set(self) -> bool:
-        return bool(lib.tenure_signal_wait(self._handle, 0))
+        return self._tell(bool(lib.tenure_signal_wait(self._handle, 0)))
 
     def __bool__(self) -> bool:
         """Like is_set(), so that `if guard.lost:` means what it says."""
@@ -114,17 +118,28 @@ class Signal:
 
     def wait(self, timeout: Duration = None) -> bool:
         """Blocks until the signal is set, for `timeout` at most. Returns whether it is set."""
-        return wait_for(self._handle, _c.milliseconds(timeout))
+        return self._tell(wait_for(self._handle, _c.milliseconds(timeout)))
 
     async def wait_async(self, timeout: Duration = None) -> bool:
-        return await wait_for_async(self._handle, _c.milliseconds(timeout))
+        return self._tell(await wait_for_async(self._handle, _c.milliseconds(timeout)))
 
     def fileno(self) -> int:
         """A descriptor for select(), which is readable once the signal is set. Do not read or close it."""
-        return _descriptor_of(self._handle)
+        return _descriptor_of(self._hand_out())
+
+    def _tell(self, is_set: bool) -> bool:
+        if is_set and self._on_seen is not None:
+            self._on_seen()
+        return is_set
+
+    def _hand_out(self) -> _c.Handle:
+        """For a use that can learn of the signal without this object."""
+        if self._on_seen is not None:
+            self._on_seen()
+        return self._handle
 
 
 def address_of(signal: Signal | None) -> int | None:
     if signal is not None and not isinstance(signal, Signal):
         raise TypeError(f"cancel must be a tenure.Signal, not {type(signal).__name__}")
-    return None if signal is None else signal._handle.address
+    return None if signal is None else signal._hand_out().address
