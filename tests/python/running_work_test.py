@@ -5,14 +5,16 @@ Each test of the table applies one way to stop to all kinds of work at once.
 import asyncio
 import concurrent.futures
 import contextlib
-import logging
+import logging.handlers
+import queue
 import signal
 import threading
 import unittest
+from unittest import mock
 
 import processes
 import tenure
-from fixtures import OnCluster, OnMemory
+from fixtures import OnCluster, OnMemory, needs
 from processes import PATIENCE
 
 DRAIN_TIMEOUT_S = 0.2
@@ -296,6 +298,102 @@ class Blocks(OnMemory):
             self.c.close(None)
             return b'done'
         self.assertEqual(self.c.idempotent('s').execute('k', '', function), b'done')
+
+
+class Warnings(OnMemory):
+    def setUp(self):
+        super().setUp()
+        for name in 'tenure._pool_jobs._NOTICE_AFTER_S', 'tenure._hold._LONG_WAIT_MS':
+            patch = mock.patch(name, 0)
+            patch.start()
+            self.addCleanup(patch.stop)
+        self.records, self.job_began, self.job_may_end = queue.Queue(), threading.Event(), threading.Event()
+        handler = logging.handlers.QueueHandler(self.records)
+        logging.getLogger('tenure').addHandler(handler)
+        self.addCleanup(logging.getLogger('tenure').removeHandler, handler)
+        self.addCleanup(self.job_may_end.set)
+
+    def read_orders(self):
+        self.job_began.set()
+        self.job_may_end.wait()
+
+    async def leave_a_job(self, guard=None, start=asyncio.to_thread):
+        task = asyncio.ensure_future(start(self.read_orders))
+        await asyncio.to_thread(self.job_began.wait)
+        task.cancel()
+        await asyncio.sleep(0)
+
+    async def next_warning(self):
+        return (await asyncio.to_thread(self.records.get, timeout=PATIENCE)).getMessage()
+
+    async def assert_job_is_named(self, notice):
+        try:
+            self.assertRegex(await self.next_warning(), rf'{notice}.* thread pool: \S+Warnings.read_orders\. ')
+        finally:
+            self.job_may_end.set()
+
+    async def test_job_of_a_lead_is_named(self):
+        async with self.c.elector('e', self.leave_a_job):
+            await self.assert_job_is_named("the elector of 'e' cannot hand over")
+
+    async def test_job_of_on_start_is_named(self):
+        async with self.c.elector('e', on_start=self.leave_a_job) as elector:
+            await asyncio.to_thread(self.job_began.wait)
+            elector.step_down(None)
+            await self.assert_job_is_named("the elector of 'e' cannot hand over")
+
+    async def test_job_of_a_partition_is_named(self):
+        async with self.c.work_group('g', self.leave_a_job, partitions=1):
+            await self.assert_job_is_named("the work group 'g' cannot hand over partition 0")
+
+    async def test_job_of_an_attempt_is_named(self):
+        async def fail(attempt):
+            await self.leave_a_job()
+            raise KeyError
+        with self.assertRaises(KeyError):
+            await self.c.idempotent('s').execute_async('k', '', fail)
+        await self.assert_job_is_named("the operation 'k' of 's' has failed")
+
+    async def assert_job_of_a_block_is_named(self, start):
+        with self.assertRaises(KeyError):
+            async with self.c.lock('a'):
+                await self.leave_a_job(start=start)
+                raise KeyError
+        await self.assert_job_is_named("the lock 'a' has ended")
+
+    async def test_job_of_run_in_executor_is_named(self):
+        await self.assert_job_of_a_block_is_named(lambda job: asyncio.get_running_loop().run_in_executor(None, job))
+
+    @needs('asgiref')
+    async def test_job_of_django_is_named(self):
+        from asgiref.sync import sync_to_async
+        await self.assert_job_of_a_block_is_named(lambda job: sync_to_async(job)())
+
+    @needs('starlette')
+    async def test_job_of_fastapi_is_named(self):
+        from starlette.concurrency import run_in_threadpool
+        await self.assert_job_of_a_block_is_named(run_in_threadpool)
+
+    async def test_wait_of_a_child_task_is_explained(self):
+        async with self.c.lock('a'):
+            child = asyncio.create_task(self.c.lock('a').acquire_async())
+            self.assertRegex(await self.next_warning(), "'a', in a task .* not reentrant")
+        (await child).unlock()
+
+    async def test_waits_of_other_tasks_are_not_taken_for_nested_ones(self):
+        async def wait(name):
+            await is_held.wait()
+            with self.assertRaises(tenure.Aborted):
+                await self.c.lock(name, wait=0.05).acquire_async()
+
+        is_held = asyncio.Event()
+        async with self.c.lock('a'):
+            of_ended_block = asyncio.create_task(wait('a'))
+        await self.c.lock('b').acquire_async()
+        async with self.c.lock('a'):
+            is_held.set()
+            await asyncio.gather(of_ended_block, wait('b'))
+        self.assertTrue(self.records.empty())
 
 
 class NestedWaits(OnMemory):

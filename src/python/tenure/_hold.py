@@ -102,8 +102,8 @@ class Hold:
             "else, give lock() allow_uncommitted=True"))
 
     def drop_after(self, jobs: list[Future[Any]]) -> None:
-        run_afterwards(jobs, self.drop, f"the block for the lock {self.name.text()!r} has ended, but its release waits "
-                       "for its job in a thread pool", self._lock_name())
+        run_afterwards(jobs, self.drop, f"the block for the lock {self.name.text()!r} has ended, but keeps the lock",
+                       self._lock_name())
 
     def loss(self) -> errors.Error | None:
         try:
@@ -198,3 +198,6 @@ class Hold:
         elif any(each.jobs is not None and current_job() in each.jobs.unfinished() for each in holds):
             log.warning("still waits for the lock %r, in a thread that the block of that lock has begun. A lock is not "
                         "reentrant, so that block must not await this thread", self.name.text())
+        elif any(each.jobs is not None and each.jobs.covers_caller() for each in holds):
+            log.warning("still waits for the lock %r, in a task that the block of that lock has begun. A lock is not "
+                        "reentrant, so that block must not await this task", self.name.text())

@@ -36,8 +36,9 @@ import types
 import weakref
 from concurrent.futures import Future, ThreadPoolExecutor
 from concurrent.futures.thread import _WorkItem
-from typing import Any, Callable
+from typing import Any, Callable, Sequence
 
+from . import _job_names
 from ._log import log
 
 LockName = tuple[int, bytes]  # the id() of a coordinator's handle, and the name
@@ -71,6 +72,10 @@ class PoolJobs:
     def __exit__(self, *exception: object) -> None:
         self.is_collecting = False
 
+    def covers_caller(self) -> bool:
+        """Whether the caller is the `with` block, or has inherited its context, as a child task does."""
+        return self in _current_collectors()
+
     def add(self, job: Future[Any], is_in_pool: bool) -> None:
         self._jobs[job] = is_in_pool or self._jobs.get(job, False)
         _add_done_callback_unnoticed(job, self._forget)
@@ -88,7 +93,7 @@ class PoolJobs:
         self._jobs.pop(job, None)
 
 
-def wait(jobs: list[Future[Any]], timeout_s: float | None = None, lock: LockName | None = None) -> bool:
+def _wait(jobs: list[Future[Any]], timeout_s: float | None, lock: LockName | None) -> bool:
     """Waits until each job has ended, is cancelled, or waits for `lock`. False after the timeout."""
     deadline_s = None if timeout_s is None else time.monotonic() + timeout_s
     for job in jobs:
@@ -99,12 +104,30 @@ def wait(jobs: list[Future[Any]], timeout_s: float | None = None, lock: LockName
     return True
 
 
+def _warn(jobs: list[Future[Any]], notice: str) -> None:
+    if left := [job for job in jobs if not job.done()]:
+        log.warning("%s, because it waits for unfinished jobs in a thread pool: %s. Cancelling a coroutine does not "
+                    "end its thread, so give such a job a timeout, or a signal to return", notice,
+                    _job_names.describe(left))
+
+
+def wait(jobs: list[Future[Any]], notice: str, lock: LockName | None = None) -> None:
+    """Waits without a limit. If that takes long, it logs the jobs and `notice`, which says what they hold up."""
+    if not _wait(jobs, _NOTICE_AFTER_S, lock):
+        _warn(jobs, notice)
+        _wait(jobs, None, lock)
+
+
+def warn_later(jobs: list[Future[Any]], notice: str, loop: asyncio.AbstractEventLoop) -> None:
+    """Logs as wait() does, for a caller that has no thread to wait on."""
+    with contextlib.suppress(RuntimeError):  # the loop is closed
+        loop.call_soon_threadsafe(loop.call_later, _NOTICE_AFTER_S, _warn, jobs, notice)
+
+
 def run_afterwards(jobs: list[Future[Any]], end: Callable[[], None], notice: str, lock: LockName | None = None) -> None:
-    """Calls `end` after wait(): at once, or on a new thread. Logs `notice` if that takes long."""
+    """Calls `end` after wait(): at once, or on a new thread."""
     def wait_and_end() -> None:
-        if not wait(jobs, _NOTICE_AFTER_S, lock):
-            log.warning("%s", notice)
-            wait(jobs, None, lock)
+        wait(jobs, notice, lock)
         end()
 
     if jobs:
@@ -163,9 +186,13 @@ def _current_collectors() -> list[PoolJobs]:
     return [each for each in _collectors.get() if each.is_collecting]
 
 
-def _collect(job: Future[Any], is_in_pool: bool) -> None:
-    for collector in _current_collectors():
-        collector.add(job, is_in_pool)
+def _collect(job: Future[Any], call: Sequence[object] = ()) -> None:
+    """`call` is the function and the arguments of a job that has just been given to a pool."""
+    collectors = _current_collectors()
+    if collectors and call:
+        _job_names.record(job, call)
+    for collector in collectors:
+        collector.add(job, is_in_pool=bool(call))
 
 
 def _wrap_concurrent_futures() -> None:
@@ -177,13 +204,13 @@ def _wrap_concurrent_futures() -> None:
     @functools.wraps(submit)
     def collecting_submit(*arguments: Any, **keywords: Any) -> Future[Any]:
         job: Future[Any] = submit(*arguments, **keywords)
-        _collect(job, is_in_pool=True)
+        _collect(job, arguments[1:])
         return job
 
     @functools.wraps(add_done_callback)
     def collecting_add_done_callback(job: Future[Any], fn: Callable[[Future[Any]], object]) -> None:
         add_done_callback(job, fn)
-        _collect(job, is_in_pool=False)
+        _collect(job)
 
     @functools.wraps(cancel)
     def noting_cancel(job: Future[Any]) -> bool:
@@ -207,7 +234,7 @@ def _wrap_anyio() -> None:
         if not _current_collectors():
             return await run_sync(func, *arguments, **options)
         job: Future[None] = Future()
-        _collect(job, is_in_pool=True)
+        _collect(job, [func])
         try:
             return await run_sync(functools.partial(_run_as, job, func), *arguments, **options)
         finally:

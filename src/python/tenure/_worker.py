@@ -188,10 +188,14 @@ class Worker:
             with self._busy():
                 failure = self._run(run, guard, under=guard)
                 while threads := jobs.unfinished():  # no cancellation ends them
-                    _pool_jobs.wait(threads)
+                    _pool_jobs.wait(threads, self._notice_of_jobs(guard))
             return code_for_c(failure, into)
         finally:
             guard._give_back()
+
+    def _notice_of_jobs(self, guard: Guard) -> str:
+        """Says what the jobs hold up that the user's function has left in thread pools."""
+        raise NotImplementedError
 
     def _until_lost(self, function: _c.Function, jobs: PoolJobs) -> _c.Function:
         """Wraps an async `lead` or `work`, so that the loss of its guard cancels it."""

@@ -111,6 +111,9 @@ class Elector(_worker.Worker):
             if handle is not None:
                 handle.free()
 
+    def _notice_of_jobs(self, guard: Guard) -> str:
+        return f"{self._title} cannot hand over its term"
+
     def _report(self, error: errors.Error) -> None:
         super()._report(error)
         self._look_for_failure()
@@ -162,11 +165,11 @@ def _on_start(context: int, term: int, error: int) -> int:
         return 0
     start = elector._on_start
     if _worker.is_async(start):
-        start = _collecting_jobs(start, elector)
+        start = _collecting_jobs(start, elector, guard)
     return _worker.code_for_c(elector._run(start, guard, under=guard, thread=elector._thread), error)
 
 
-def _collecting_jobs(on_start: Callable[[Guard], Any], elector: Elector) -> Callable[[Guard], object]:
+def _collecting_jobs(on_start: Callable[[Guard], Any], elector: Elector, term: Guard) -> Callable[[Guard], object]:
     """`on_stop` typically cancels the task that `on_start` has begun. The term then lasts until its threads end."""
     jobs = PoolJobs(elector._coordinator)
 
@@ -174,7 +177,7 @@ def _collecting_jobs(on_start: Callable[[Guard], Any], elector: Elector) -> Call
         jobs.__enter__()
         await on_start(guard)
 
-    elector._until_stopped.callback(lambda: _pool_jobs.wait(jobs.given_up()))
+    elector._until_stopped.callback(lambda: _pool_jobs.wait(jobs.given_up(), elector._notice_of_jobs(term)))
     elector._until_stopped.callback(jobs.__exit__)
     return start
 

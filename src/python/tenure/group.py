@@ -7,7 +7,7 @@ import threading
 from concurrent.futures import Future
 from typing import Callable
 
-from . import _c, _worker, errors
+from . import _c, _pool_jobs, _worker, errors
 from ._c import Duration, Text, lib
 from ._log import log
 from ._pool_jobs import PoolJobs
@@ -87,13 +87,14 @@ class WorkGroup(_worker.Worker):
 
     def _start_task(self, partition: Partition) -> None:
         assert self._loop is not None
+        loop = self._loop
         if self._loop_ends():
             partition._end(None)
             return
         jobs = PoolJobs(self._coordinator)
         run = self._until_lost(self._function, jobs)
         self._calls.add(partition)
-        task = self._submit(self._loop, lambda: run(partition), partition)
+        task = self._submit(loop, lambda: run(partition), partition)
         self._tasks[task] = Future()
 
         def end() -> None:
@@ -112,7 +113,16 @@ class WorkGroup(_worker.Worker):
             else:
                 end()
 
+        def warn_of_jobs(_: object) -> None:
+            if threads := jobs.unfinished():
+                _pool_jobs.warn_later(threads, self._notice_of_jobs(partition), loop)
+
+        task.add_done_callback(warn_of_jobs)
         task.add_done_callback(end_after_jobs)
+
+    def _notice_of_jobs(self, guard: Guard) -> str:
+        assert isinstance(guard, Partition)
+        return f"{self._title} cannot hand over partition {guard.number}"
 
     def _await_tasks(self) -> None:
         """Call it when the member has left. The partitions of the remaining tasks are invalid then."""

@@ -217,7 +217,7 @@ class Idempotent:
         except BaseException as raised:
             left = jobs.unfinished() if stems_from_cancellation(raised) else jobs.given_up()
             run_afterwards([] if has_outcome else left, execution.close,
-                           f"{execution.title} has failed, but its retry waits for its job in a thread pool")
+                           f"{execution.title} has failed, but cannot be retried yet")
             raise
 
 
