@@ -10,10 +10,10 @@ import asgiref.sync
 import django
 import django.test
 import sqlalchemy.orm
-import tenure
+import tenure.testing
 from django.conf import settings
 from django.db import connection, transaction
-from fixtures import OnMemory, needs
+from fixtures import OnCluster, OnMemory, needs
 
 settings.configure(DATABASES={'default': {'ENGINE': 'django.db.backends.sqlite3', 'NAME': ':memory:'}})
 django.setup()
@@ -111,6 +111,14 @@ class DjangoCases(Watched):
         with transaction.atomic(), self.c.lock('a', allow_uncommitted=True):
             write()
 
+    def test_shared_lock_and_acquire_are_not_checked(self):
+        with transaction.atomic(), self.c.lock('a', shared=True):
+            write()
+        with transaction.atomic():
+            guard = self.c.lock('a').acquire()
+            write()
+            guard.unlock()
+
     def test_own_exception_of_the_block_passes(self):
         with self.assertRaises(KeyError), transaction.atomic(), self.c.lock('a'):
             write()
@@ -191,6 +199,15 @@ class SqlAlchemy(Watched, unittest.TestCase):
                           lambda: self.session.bulk_save_objects([Row()]),
                           lambda: (self.add(), self.session.commit(), self.change())], self.request)
 
+    if hasattr(sqlalchemy.orm.Session, 'delete_all'):
+        def test_delete_all_is_found(self):
+            self.check(True, [lambda: self.session.delete_all([self.row]),
+                              lambda: self.session.delete_all(instances=iter([self.row])),
+                              lambda: (self.session.delete_all([self.row]), self.session.flush())], self.request)
+            self.check(False, [lambda: self.session.delete_all([]),
+                               lambda: (self.session.delete_all([self.row]), self.session.rollback())],
+                       self.request)
+
     def test_work_that_reads_commits_or_rolls_back_passes(self):
         self.check(False, [self.query, lambda: (self.change(), self.session.commit(), self.query()),
                            lambda: (self.add(), self.session.flush(), self.session.rollback()),
@@ -229,9 +246,53 @@ class SqlAlchemy(Watched, unittest.TestCase):
                        self.engine.execution_options(isolation_level='AUTOCOMMIT')):
             self.check(False, [insert], lambda: connected(engine))
 
-    def test_commit_of_a_session_inside_a_tests_own_transaction_counts(self):
-        with self.engine.connect() as core, core.begin():
-            self.check(False, [lambda: (self.add(), self.session.commit())], lambda: self.request(core))
+
+class Routed(sqlalchemy.orm.Session):
+    """Finds its connection as the session of Flask-SQLAlchemy does."""
+
+    def get_bind(self, *arguments, **keywords):
+        return self.info['connection']
+
+
+class OuterTransaction(Watched, OnCluster):
+    """A session joins a transaction that is rolled back in the end, so its commit() commits nothing."""
+
+    def check_commit(self, is_refused):
+        engine = new_engine(self)
+
+        @contextlib.contextmanager
+        def joined(make_session):
+            with engine.connect() as core, contextlib.closing(core.begin()), make_session(core) as self.session:
+                core.execute(sqlalchemy.insert(Row))  # SQLite's driver sends BEGIN only before a write
+                yield
+
+        def add(end):
+            self.session.add(Row())
+            end()
+
+        def commit_savepoint():
+            with self.session.begin_nested():
+                self.session.add(Row())
+
+        for make_session in (sqlalchemy.orm.Session, lambda core: sqlalchemy.orm.Session(binds={Row: core}),
+                             lambda core: Routed(info={'connection': core})):
+            self.check(is_refused, [lambda: add(self.session.commit)], lambda: joined(make_session))
+            self.check(True, [lambda: add(self.session.flush), commit_savepoint,
+                              lambda: (add(self.session.commit), add(self.session.flush))],
+                       lambda: joined(make_session))
+
+    def test_commit_counts_on_memory(self):
+        self.check_commit(is_refused=False)
+
+    def test_commit_counts_for_a_replica_on_memory(self):
+        with tenure.start_replica({'cluster': 'memory:'}, read_environment=False) as self.c:
+            self.check_commit(is_refused=False)
+
+    def test_commit_counts_under_a_fresh_state_but_not_on_a_cluster(self):
+        with tenure.open(self.cluster.uri) as self.c:
+            with tenure.testing.fresh_state():
+                self.check_commit(is_refused=False)
+            self.check_commit(is_refused=True)
 
 
 class Coroutines(OnMemory):

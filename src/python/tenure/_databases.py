@@ -1,8 +1,13 @@
 """Begins a Watch on the database libraries that the program has imported."""
 from __future__ import annotations
 
-from . import _django, _sqlalchemy
+import weakref
+
+from . import _c, _django, _sqlalchemy
 from ._uncommitted import Watch
+
+# The coordinators on "memory:", which includes all under fresh_state().
+in_tests: weakref.WeakSet[_c.Handle] = weakref.WeakSet()
 
 
 def listen() -> bool:
@@ -10,5 +15,5 @@ def listen() -> bool:
     return _django.listen() | _sqlalchemy.listen()
 
 
-def begin_watch() -> Watch | None:
-    return Watch() if listen() else None
+def begin_watch(coordinator: _c.Handle) -> Watch | None:
+    return Watch(is_in_test=coordinator in in_tests) if listen() else None

@@ -146,7 +146,7 @@ class Hold:
     def _begin_block(self) -> None:
         _own_holds.add(self)
         if not self.allows_uncommitted:
-            self._watch = _databases.begin_watch()
+            self._watch = _databases.begin_watch(self.coordinator)
         if asyncio._get_running_loop() is not None:
             self.jobs = PoolJobs(self.coordinator)
             self.jobs.__enter__()

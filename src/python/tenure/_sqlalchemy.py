@@ -1,8 +1,8 @@
 """Reports SQLAlchemy's statements and changed rows to the watches of _uncommitted.py. It imports nothing of SQLAlchemy.
 
 Two events report a statement and a row that is added (https://docs.sqlalchemy.org/en/20/core/event.html). For the rest
-it wraps four methods. No event of a session tells of a changed attribute or of delete(). And a listener cannot be added
-while its event runs, which the program's own hook for a flush or a commit could cause.
+it wraps a few methods. No event of a session tells of a changed attribute or of a deletion. And a listener cannot be
+added while its event runs, which the program's own hook for a flush or a commit could cause.
 """
 from __future__ import annotations
 
@@ -10,9 +10,9 @@ import functools
 import sys
 import threading
 import weakref
-from typing import Any, Callable
+from typing import Any, Callable, Iterable, Iterator
 
-from ._uncommitted import Journal, Source, Watch, active_watches, current_task, is_idle, note_end, note_statement
+from ._uncommitted import Journal, Source, Watch, active_watches, current_task, is_idle, note_statement
 
 
 class _Rows(Source):
@@ -46,6 +46,8 @@ def _listen_to_sessions() -> None:
     sys.modules["sqlalchemy.event"].listen(sessions.Session, "before_attach", lambda _, row: _note_row(_state_of(row)))
     _wrap(sys.modules["sqlalchemy.orm.state"].InstanceState, "_modified_event", _modify)
     _wrap(sessions.Session, "delete", _delete)
+    if hasattr(sessions.Session, "delete_all"):  # since version 2.1
+        _wrap(sessions.Session, "delete_all", _delete_all)
     _wrap(sessions.Session, "flush", _flush)
     _wrap(sessions.SessionTransaction, "commit", _commit)
 
@@ -80,6 +82,15 @@ def _delete(delete: Callable[..., None], session: Any, instance: object) -> None
     _note_row(_state_of(instance))
 
 
+def _delete_all(delete_all: Callable[..., None], session: Any, instances: Iterable[object]) -> None:
+    def each_noted() -> Iterator[object]:
+        for instance in instances:
+            yield instance
+            _note_row(_state_of(instance))
+
+    delete_all(session, each_noted())
+
+
 def _flush(flush: Callable[..., None], session: Any, *arguments: Any, **keywords: Any) -> None:
     """Its statements count for a watch only if that has seen a change of one of the session's rows."""
     wrote_before = {watch: [each for each in _journals(watch) if each.wrote] for watch in active_watches()
@@ -94,12 +105,27 @@ def _flush(flush: Callable[..., None], session: Any, *arguments: Any, **keywords
 
 
 def _commit(commit: Callable[..., Any], transaction: Any, *arguments: Any, **keywords: Any) -> Any:
-    """A test often binds its session to a transaction that it rolls back in the end. The session's commit counts."""
-    bind = getattr(transaction.session, "bind", None) if transaction.parent is None else None
+    """A test often runs its session inside transactions that it rolls back in the end, so nothing is really committed.
+
+    The session's commit then counts for all its connections. Outside of tests, that would hide a lost update.
+    """
+    in_tests = [each for each in active_watches() if each.is_in_test]
+    if not in_tests or transaction.parent is not None:
+        return commit(transaction, *arguments, **keywords)
+    session = transaction.session
+    used = transaction._connections  # the commit's flush can add to this dict, and its end can drop the attribute
     result = commit(transaction, *arguments, **keywords)
-    if bind is not None and hasattr(bind, "get_transaction"):
-        note_end(bind.get_transaction())
+    for outer in _open_transactions(session, used):
+        for watch in in_tests:
+            watch.sources.pop(outer, None)
     return result
+
+
+def _open_transactions(session: Any, used: dict[object, tuple[Any, ...]]) -> list[object]:
+    """Those of the session's own connection, and of the connections that its SessionTransaction has `used`."""
+    connections = [session.bind, *(each[0] for each in used.values())]
+    transactions = [each.get_transaction() for each in connections if hasattr(each, "get_transaction")]
+    return [each for each in transactions if each is not None]
 
 
 def _note_row(state: Any) -> None:

@@ -64,7 +64,8 @@ class Journal(Source):
 class Watch:
     """Watches from its construction until end()."""
 
-    def __init__(self) -> None:
+    def __init__(self, is_in_test: bool) -> None:
+        self.is_in_test = is_in_test
         self.sources: dict[object, Source] = {}
         self.is_active = True
         _watches.set((*active_watches(), self))

@@ -79,6 +79,7 @@ class Coordinator:
             extend(). It is refused together with `lock_delay`. The time also passes while the event loop is blocked, or
             while another thread holds the GIL.
         allow_uncommitted: Lets the block leave writes to a later commit. It suits a lock that guards something else.
+            The block of a shared lock may always do that.
         reservation: The id for the guard's reserve(). If the lock is reserved under it, the call passes the queue.
         must_be_reserved: Raises NotFound unless the lock is still reserved under that id.
         """
@@ -271,7 +272,7 @@ class Coordinator:
 
     def _open_for_test(self) -> _c.Handle:
         options = self._options and ctypes.byref(self._options)
-        return _c.make(lib.tenure_coordinator_free, lib.tenure_open_beside, _test_state, options)
+        return _make_handle(b"memory:", lib.tenure_open_beside, _test_state, options)
 
     def _get(self) -> _c.Handle:
         if (handle := self._handle) is not None and not handle.inherited:
@@ -288,6 +289,13 @@ class Coordinator:
                         "tenure:// address", ownership_lost=True))
                 self._handle = self._reopen()
             return self._handle
+
+
+def _make_handle(uri: bytes, function: _c.Function, *arguments: object) -> _c.Handle:
+    handle = _c.make(lib.tenure_coordinator_free, function, *arguments)
+    if uri == b"memory:":
+        _databases.in_tests.add(handle)
+    return handle
 
 
 def open(uri: Text, *, ttl: Duration = 10, label: Text = "", grace: Duration = 5,
@@ -308,7 +316,7 @@ def open(uri: Text, *, ttl: Duration = 10, label: Text = "", grace: Duration = 5
                          grace_ms=_c.milliseconds(grace), slow_call_ms=_c.milliseconds(slow_call))
 
     def connect() -> _c.Handle:
-        return _c.make(lib.tenure_coordinator_free, lib.tenure_open, address, ctypes.byref(options))
+        return _make_handle(address.read(), lib.tenure_open, address, ctypes.byref(options))
 
     return Coordinator(connect, address.read() != b"memory:", options)
 
@@ -324,12 +332,12 @@ def start_replica(settings: Mapping[str, Text] = {}, *, read_environment: bool =
     given = (_c.Setting * len(pairs))(*pairs)
     options = _c.options(_c.ReplicaOptions, settings=given, settings_count=len(given),
                          read_environment=read_environment, log=SINK)
-
-    def start() -> _c.Handle:
-        return _c.make(lib.tenure_coordinator_free, lib.tenure_start_replica, ctypes.byref(options))
-
     cluster = (os.environ.get("TENURE_CLUSTER", "") if read_environment else "") or settings.get("cluster", "")
     uri = _c.slice_of(cluster).read().partition(b"=")[0]
+
+    def start() -> _c.Handle:
+        return _make_handle(uri, lib.tenure_start_replica, ctypes.byref(options))
+
     coordinator = Coordinator(start, b"://" in uri)
     if uri.startswith(b"dns://"):
         _volunteers.append(coordinator)

@@ -156,7 +156,7 @@ class Idempotent:
     @contextlib.contextmanager
     def _watching_writes(self, execution: Execution, jobs: PoolJobs | None) -> Iterator[None]:
         """The function may have had other effects. So the error is one that is stored, and it does not run again."""
-        watch = None if self._outlives_rollback else _databases.begin_watch()
+        watch = None if self._outlives_rollback else _databases.begin_watch(execution.coordinator)
         try:
             yield
             if watch is not None and watch.has_writes(jobs.unfinished() if jobs else ()):

@@ -142,7 +142,7 @@ class Lock:
     It raises FailedPrecondition if the block leaves writes to a later commit of Django or SQLAlchemy, unless the
     program has read the guard's `token` or `fence`. Let that exception pass, so that the transaction is rolled back.
     The check sees the block's own thread or task, its child tasks, and the threads of to_thread(). It misses writes in
-    a stored procedure, by COPY, and straight through a driver.
+    a stored procedure, by COPY, and straight through a driver. Shared locks and acquire() are not checked.
 
     A block in a coroutine can leave a thread behind, as of asyncio.to_thread(). The release waits for that thread if
     the block is cancelled, raises, or has cancelled its wait for the thread.
@@ -160,7 +160,7 @@ class Lock:
         self._coordinator = coordinator
         self._name = _c.slice_of(name)
         self._cancel = cancel
-        self._allow_uncommitted = allow_uncommitted
+        self._allow_uncommitted = allow_uncommitted or shared  # a share protects no write
         self._options = _c.options(_c.LockOptions, shared=shared, wait_ms=_c.milliseconds(wait),
                                    cancel=address_of(cancel), value=_c.slice_of(value),
                                    lock_delay_ms=_c.milliseconds(lock_delay),
@@ -172,7 +172,10 @@ class Lock:
         self._mutex = _c.Mutex()
 
     def acquire(self) -> LockGuard:
-        """Blocks until it has the lock. Raises Aborted if the wait is over, and Unavailable if no cluster answered."""
+        """Blocks until it has the lock. Raises Aborted if the wait is over, and Unavailable if no cluster answered.
+
+        Unlike a `with` block, the guard's unlock() does not check for uncommitted writes. So commit before you call it.
+        """
         return self._acquire(None, in_block=False)
 
     async def acquire_async(self) -> LockGuard:
