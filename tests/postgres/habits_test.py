@@ -64,6 +64,34 @@ class Programs(OnMemory):
                     continue
                 raise AssertionError(write)''')
 
+    def test_block_that_fences_may_commit_later(self):
+        run_in_new_process(f'''
+            import django, django.conf, psycopg, tenure.postgres
+            given = psycopg.conninfo.conninfo_to_dict({server.direct!r})
+            django.conf.settings.configure(DATABASES={{'default': {{
+                'ENGINE': 'django.db.backends.postgresql', 'NAME': given.pop('dbname'), 'OPTIONS': given}}}})
+            django.setup()
+            from django.db import connection, transaction
+            from django.db.backends.postgresql.base import Database
+            connection.cursor().execute('CREATE TEMPORARY TABLE t (n int)')
+            json = psycopg.types.json.Jsonb if Database is psycopg else Database.extras.Json
+            c = tenure.open('memory:')
+
+            def is_refused(use):
+                try:
+                    with transaction.atomic(), c.lock('a') as guard:
+                        use(guard.token)
+                        connection.cursor().execute('INSERT INTO t VALUES (0)')
+                except tenure.FailedPrecondition as error:
+                    return 'later commit' in str(error)
+
+            assert is_refused(lambda token: None)
+            assert is_refused(lambda token: tenure.postgres.fence(connection.connection, 'other', token + 100))
+            for handle in connection.cursor(), connection.connection:  # Django does not see the second one's statements
+                assert is_refused(lambda token: tenure.postgres.fence(handle, 'a', token)) is None
+            assert is_refused(lambda token: connection.cursor().execute('SELECT %s', [json({{'f': token}})])) is None
+            ''')
+
     async def test_handler_gets_the_unique_key_of_its_caller(self):
         keys = []
 

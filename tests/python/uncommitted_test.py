@@ -53,14 +53,30 @@ class Watched:
         return self.is_refused(lambda: self.c.idempotent('s').execute(next(self.keys), '', lambda _: (work(), b'')[1]),
                                around)
 
+    def check_with_token(self, refused, works, around):
+        """Each work gets the token, or the fence."""
+        def call(work, name):
+            with self.c.lock('a', wait=0) as guard:
+                work(getattr(guard, name))
+        for _ in range(10):  # tokens in memory begin low, and must differ from the numbers in the statements
+            self.c.lock('a').acquire().unlock()
+        for number, work in enumerate(works):
+            for name in 'token', 'fence':
+                with self.subTest(number, name=name):
+                    self.assertEqual(self.is_refused(lambda: call(work, name), around), refused)
+
     def check(self, refused, works, around):
         for number, work in enumerate(works):
             with self.subTest(number):
                 self.assertEqual((self.in_block(work, around), self.in_function(work, around)), (refused, refused))
 
 
-def write(statement='INSERT INTO t VALUES (1)'):
-    connection.cursor().execute(statement)
+def write(statement='INSERT INTO t VALUES (1)', *parameters):
+    connection.cursor().execute(statement, parameters or None)
+
+
+def compare(token):
+    connection.cursor().execute('SELECT n FROM t WHERE n <= %s', [token])
 
 
 def read():
@@ -104,10 +120,43 @@ class DjangoCases(Watched):
             write()
             self.assertFalse(self.in_block(read, contextlib.nullcontext))
 
-    def test_token_fence_and_option_allow_it(self):
-        for name in 'token', 'fence':
-            with transaction.atomic(), self.c.lock('a') as guard:
-                write(f'INSERT INTO t VALUES ({getattr(guard, name) % 1000})')
+    def test_token_in_the_transaction_allows_it(self):
+        self.check_with_token(False, [
+            lambda token: write(f'INSERT INTO t VALUES ({token})'),
+            lambda token: write('INSERT INTO t VALUES (%s)', token),
+            lambda token: write('INSERT INTO t VALUES (%s)', f'{{"fence": {token}}}'),
+            lambda token: connection.cursor().executemany('INSERT INTO t VALUES (%s)', [(1,), (token,)]),
+            lambda token: (compare(token), write()), lambda token: (write(), compare(token)),
+            lambda token: (compare(token), write_in_savepoint(False), write())], transaction.atomic)
+
+    def test_token_that_does_not_reach_the_transaction_allows_nothing(self):
+        def fence_in_failed_savepoint(token):
+            with contextlib.suppress(KeyError), transaction.atomic():
+                compare(token)
+                raise KeyError
+
+        self.check_with_token(True, [
+            lambda token: write(), lambda token: write(f'INSERT INTO t VALUES ({token}0)'),
+            lambda token: write(f'INSERT INTO t SELECT 1 AS n{token}'),
+            lambda token: (fence_in_failed_savepoint(token), write())], transaction.atomic)
+
+    def test_token_of_one_lock_allows_nothing_for_another(self):
+        with self.assertRaisesRegex(tenure.FailedPrecondition, "lock 'b'"), transaction.atomic():
+            with self.c.lock('a') as outer, self.c.lock('b'):
+                write('INSERT INTO t VALUES (%s)', outer.token)
+
+    def test_idempotent_function_stores_the_error_of_its_block(self):
+        runs = []
+
+        def pay(attempt):
+            with transaction.atomic(), self.c.lock('a'):
+                runs.append(write())
+        for _ in range(2):
+            with self.assertRaisesRegex(tenure.FailedPrecondition, 'later commit'):
+                self.c.idempotent('s').execute('k', '', pay)
+        self.assertEqual(len(runs), 1)
+
+    def test_option_allows_it(self):
         with transaction.atomic(), self.c.lock('a', allow_uncommitted=True):
             write()
 
@@ -138,6 +187,19 @@ class Django(DjangoCases, unittest.TestCase):
         self.check(True, [write, lambda: (write(), transaction.commit(), write())], without_autocommit)
         self.check(False, [read, lambda: (write(), transaction.commit(), read()),
                            lambda: (write(), transaction.rollback())], without_autocommit)
+
+    def test_token_of_an_earlier_transaction_allows_nothing(self):
+        self.check_with_token(True, [lambda token: (write(), compare(token), transaction.commit(), write())],
+                              without_autocommit)
+
+    def test_unlock_after_the_commit_passes(self):
+        with transaction.atomic():
+            guard = self.c.lock('a').acquire()
+            write()
+            transaction.on_commit(guard.unlock)
+        with self.c.lock('a', wait=0) as guard, transaction.atomic():
+            write()
+            transaction.on_commit(guard.unlock)
 
     def test_error_of_a_function_is_stored_and_says_how_to_go_on(self):
         runs = []
@@ -230,6 +292,28 @@ class SqlAlchemy(Watched, unittest.TestCase):
                 other.get(Row, 1)
                 yield
         self.check(True, [self.change, lambda: (self.change(), self.session.flush())], with_another_session)
+
+    def compare(self, token, session=None):
+        (session or self.session).query(Row).filter(Row.n <= token).all()
+
+    def test_token_in_the_transaction_allows_it(self):
+        self.check_with_token(False, [
+            lambda token: self.session.execute(sqlalchemy.update(Row).values(n=token)),
+            lambda token: (self.compare(token), self.change()),
+            lambda token: (self.compare(token), self.change(), self.session.flush()),
+            lambda token: (setattr(self.row, 'n', token), self.add()),
+            lambda token: (setattr(self.row, 'n', token), self.session.flush(), self.add()),
+            lambda token: setattr(self.row, 'n', sqlalchemy.func.max(Row.n, token)),
+            lambda token: (self.change(), self.session.flush(), self.session.add(Row(n=token)))], self.request)
+
+    def test_token_that_does_not_reach_the_transaction_allows_nothing(self):
+        with sqlalchemy.orm.Session(new_engine(self)) as other:
+            self.check_with_token(True, [
+                lambda token: self.add(), lambda token: (self.add(), self.session.flush()),
+                lambda token: (Row(n=token), self.add()),
+                lambda token: (self.compare(token), self.session.commit(), self.add()),
+                lambda token: (self.compare(token, other), self.add()),
+                lambda token: (other.add(Row(n=token)), self.add(), self.session.flush())], self.request)
 
     def test_connection_without_a_session(self):
         @contextlib.contextmanager

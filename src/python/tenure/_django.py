@@ -64,7 +64,8 @@ def _execute(execute: Callable[..., object], sql: object, parameters: object, ma
     result = execute(sql, parameters, many, context)
     connection = context["connection"]
     if active_watches() and _awaits_commit(connection):
-        note_statement(connection, functools.partial(_awaits_commit, connection), sql, context["cursor"].cursor)
+        note_statement(connection, functools.partial(_awaits_commit, connection), sql, parameters,
+                       context["cursor"].cursor)
     return result
 
 

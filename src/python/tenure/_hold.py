@@ -44,8 +44,7 @@ class Hold:
         self.is_in_block = in_block  # until that block has ended
         self.is_shared = False
         self.jobs: PoolJobs | None = None  # those of its block, if that is part of a coroutine
-        # The program says that its block may leave writes to a later commit, or has read the token to fence them.
-        self.allows_uncommitted = allow_uncommitted
+        self._allows_uncommitted = allow_uncommitted
         self._watch: Watch | None = None
         self.guard = _c.Handle(lib.tenure_guard_free)
         self._is_seen_invalid = False
@@ -72,7 +71,7 @@ class Hold:
 
     async def acquire_async(self, options: _c.LockOptions) -> None:
         self._task = id(asyncio.current_task())
-        if self.is_in_block and not self.allows_uncommitted:
+        if self.is_in_block and not self._allows_uncommitted:
             await _django.run_on_waiting_thread(_django.listen)
         with self._unless_nested(options) as given:
             if not self._ask(given, 0):
@@ -91,15 +90,20 @@ class Hold:
     def failure_of_block(self, raised: object) -> errors.Error | None:
         """The lock's loss, or else what is wrong with a block that has not `raised`. Call it before end_block()."""
         loss = self.loss_for_block()
-        if loss or raised is not None or self._watch is None or self.allows_uncommitted:
+        if loss or raised is not None or self._watch is None:
             return loss
         if not self._watch.has_writes(self.jobs.unfinished() if self.jobs else ()):
             return None
-        return errors.misplaced(errors.FailedPrecondition(
+        # The block has run, and may have had other effects. So this is an error that an idempotent function stores.
+        return errors.FailedPrecondition(
             f"the block for the lock {self.name.text()!r} has left writes to a later commit, so the next holder would "
             "not see them. Commit inside the block: under Django's ATOMIC_REQUESTS, the view needs "
-            "@transaction.non_atomic_requests. Or fence the writes with guard.token. If the lock guards something "
-            "else, give lock() allow_uncommitted=True"))
+            "@transaction.non_atomic_requests. Or fence the writes, by sending guard.token in the same transaction. If "
+            "the lock guards something else, such as another service, give lock() allow_uncommitted=True")
+
+    def note_token_read(self, token: int) -> None:
+        if self._watch is not None and token not in self._watch.tokens:
+            self._watch.tokens |= {token}
 
     def drop_after(self, jobs: list[Future[Any]]) -> None:
         run_afterwards(jobs, self.drop, f"the block for the lock {self.name.text()!r} has ended, but keeps the lock",
@@ -145,7 +149,7 @@ class Hold:
 
     def _begin_block(self) -> None:
         _own_holds.add(self)
-        if not self.allows_uncommitted:
+        if not self._allows_uncommitted:
             self._watch = _databases.begin_watch(self.coordinator)
         if asyncio._get_running_loop() is not None:
             self.jobs = PoolJobs(self.coordinator)

@@ -7,6 +7,7 @@ from typing import Any, AsyncIterator, Awaitable, Callable, NamedTuple
 from . import _c, _sql_errors, errors
 from ._c import Duration
 from ._driver import driver_of
+from ._uncommitted import note_fence
 
 _IDLE_MAX_MS = 24 * 86_400_000  # the server's setting has 31 bits
 _NOT_COMMITTED = "this connection has writes that are not committed: end their transaction"
@@ -39,6 +40,7 @@ class Kit:
             idle_ms = 0  # no limit
         await self._require_transaction()
         await self._select("tenure_kit.fence({}, {}, CAST({} AS text)::interval)", name, token, f"{idle_ms}ms")
+        note_fence(token)
         with _sql_errors.translated():
             await self._driver.reload()
 

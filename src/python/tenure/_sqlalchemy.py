@@ -7,11 +7,13 @@ added while its event runs, which the program's own hook for a flush or a commit
 from __future__ import annotations
 
 import functools
+import itertools
 import sys
 import threading
 import weakref
-from typing import Any, Callable, Iterable, Iterator
+from typing import Any, Callable, Collection, Iterable, Iterator
 
+from ._tokens import has_token
 from ._uncommitted import Journal, Source, Watch, active_watches, current_task, is_idle, note_statement
 
 
@@ -20,8 +22,13 @@ class _Rows(Source):
         super().__init__()
         self.states: weakref.WeakSet[Any] = weakref.WeakSet()  # each is an InstanceState
 
-    def has_writes(self) -> bool:
-        return any(map(_is_unflushed, list(self.states)))
+    def written(self) -> Iterable[Collection[object]]:
+        return map(_transaction_of, {each.session for each in list(self.states) if _is_unflushed(each)})
+
+    def fenced(self, tokens: Collection[int]) -> Iterable[object]:
+        sessions = {each.session for each in list(self.states)
+                    if _is_unflushed(each) and has_token(_new_values(each), tokens)}
+        return itertools.chain.from_iterable(map(_transaction_of, sessions))
 
 
 def listen() -> bool:
@@ -62,14 +69,15 @@ def _wrap(owner: type, name: str, within_work: Callable[..., Any]) -> None:
     setattr(owner, name, wrapper)
 
 
-def _on_statement(connection: Any, cursor: object, statement: str, *details: object) -> None:
+def _on_statement(connection: Any, cursor: object, statement: str, parameters: object, *details: object) -> None:
     if not active_watches():
         return
     # With the isolation level AUTOCOMMIT, the transaction exists only in SQLAlchemy.
     transaction: Any = None if connection._is_autocommit_isolation() else connection.get_transaction()
     if transaction is not None:
         driver = getattr(connection.connection, "driver_connection", None)
-        note_statement(transaction, lambda: transaction.is_active and not is_idle(driver), statement, cursor)
+        note_statement(transaction, lambda: transaction.is_active and not is_idle(driver), statement, parameters,
+                       cursor)
 
 
 def _modify(modify: Callable[..., None], state: Any, *arguments: Any, **keywords: Any) -> None:
@@ -121,6 +129,12 @@ def _commit(commit: Callable[..., Any], transaction: Any, *arguments: Any, **key
     return result
 
 
+def _transaction_of(session: Any) -> list[object]:
+    """The session stands for its rows, and the transactions of its connections stand for its statements."""
+    transaction = session.get_transaction()
+    return [session, *_open_transactions(session, {} if transaction is None else transaction._connections)]
+
+
 def _open_transactions(session: Any, used: dict[object, tuple[Any, ...]]) -> list[object]:
     """Those of the session's own connection, and of the connections that its SessionTransaction has `used`."""
     connections = [session.bind, *(each[0] for each in used.values())]
@@ -142,6 +156,15 @@ def _is_unflushed(state: Any) -> bool:
     if session is None or row is None:
         return False
     return bool(state.pending or row in session.deleted or (state.persistent and session.is_modified(row)))
+
+
+def _new_values(state: Any) -> list[object]:
+    """What the next flush will send for a row. An attribute can be a SQL expression with values inside."""
+    sqlalchemy = sys.modules["sqlalchemy"]
+    values = [value for each in state.attrs for value in each.history.added or ()]
+    expressions = [each for each in values if isinstance(each, sqlalchemy.sql.ClauseElement)]
+    parts = itertools.chain.from_iterable(map(sqlalchemy.sql.visitors.iterate, expressions))
+    return values + [each.value for each in parts if isinstance(each, sqlalchemy.sql.expression.BindParameter)]
 
 
 def _state_of(row: object) -> Any:

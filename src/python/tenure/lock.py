@@ -18,7 +18,7 @@ _SURPLUS_MAX = 64
 
 
 class _ForFencing:
-    """An attribute of a LockGuard. A program that reads it fences its writes, so the next holder waits for them."""
+    """An attribute of a LockGuard. Once the program has read it, the check for uncommitted writes looks for it."""
 
     def __set_name__(self, owner: type, name: str) -> None:
         self._name = name
@@ -29,8 +29,9 @@ class _ForFencing:
     def __get__(self, guard: LockGuard | None, owner: object = None) -> object:
         if guard is None:
             return self
-        guard._hold.allows_uncommitted = True
-        return vars(guard)[self._name]
+        number = vars(guard)[self._name]
+        guard._hold.note_token_read(number)
+        return number
 
 
 class LockGuard(Guard):
@@ -139,8 +140,12 @@ class Lock:
     halfway. It sees that through `valid`, check(), extend(), remaining(), await_stop(), `lost` or `stop`. If you pass
     one of these two signals as `cancel`, or take its fileno(), it counts as seen.
 
-    It raises FailedPrecondition if the block leaves writes to a later commit of Django or SQLAlchemy, unless the
-    program has read the guard's `token` or `fence`. Let that exception pass, so that the transaction is rolled back.
+    It raises FailedPrecondition if the block leaves writes to a later commit of Django or SQLAlchemy. Let that
+    exception pass, so that the transaction is rolled back. An idempotent function around the block stores it, because
+    the block has run. The block may leave writes if it fences them: it passes the guard's `token` or `fence` to
+    tenure.postgres.fence(), or that number appears in a statement of the same transaction, in its parameters, or in a
+    changed row.
+
     The check sees the block's own thread or task, its child tasks, and the threads of to_thread(). It misses writes in
     a stored procedure, by COPY, and straight through a driver. Shared locks and acquire() are not checked.
 
