@@ -211,7 +211,9 @@ class Coordinator:
         goes on after that keeps all locks until it ends, although their guards turn invalid. The cluster gets the rest
         of `limit`. A warning says if others must wait.
 
-        Inside a function of an elector or a group, it returns at once and goes on in the background.
+        Inside a function of an elector or a group, it returns at once and goes on in the background. Inside a
+        lock's block or an idempotent function, it releases the locks only when that work has ended. So do not end the
+        process there by os._exit() or exec(), or others must wait for the TTL.
         """
         limit_ms = _c.milliseconds(limit)
         handle = self._handle
@@ -230,7 +232,10 @@ class Coordinator:
             try:
                 _c.call(lib.tenure_shutdown, handle, limit_ms)
             except errors.Error as error:
-                log.warning("closing the coordinator: %r", error)
+                # Inside work of this thread, the library defers the release to that work's end, as documented above.
+                is_deferred = isinstance(error, errors.FailedPrecondition) and not error.misplaced_call
+                if not is_deferred:
+                    log.warning("closing the coordinator: %r", error)
             _hold.held -= {each for each in _hold.held.copy() if each.coordinator is handle and each.thread is None}
 
     async def close_async(self, limit: Duration = 10) -> None:
