@@ -4,6 +4,8 @@ import concurrent.futures
 import contextlib
 import queue
 import select
+import signal
+import subprocess
 import threading
 import unittest
 
@@ -197,6 +199,94 @@ class BlocksThatOutlastClose(unittest.TestCase):
             self.close_past_its_limit(c)
             self.other.lock('a', wait=PATIENCE).acquire()
         self.assertTrue(raised.exception.ownership_lost)
+
+
+class CloseInsideWork(OnCluster):
+    def test_close_inside_a_block_is_quiet_and_the_blocks_end_releases_all(self):
+        c = tenure.open(self.cluster.uri, ttl=60)
+        beside = c.lock('beside the block').acquire()
+        with self.assertNoLogs('tenure'), c.lock('block'):
+            handle = c._get()
+            c.close()
+            self.assertFalse(beside.valid)
+            self.assertRaises(tenure.Aborted, self.c.lock('beside the block', wait=0).acquire)
+            with self.assertRaises(tenure.FailedPrecondition):  # the answer that close() has kept to itself
+                tenure._c.call(tenure._c.lib.tenure_shutdown, handle, 1000)
+        self.c.lock('beside the block', wait=PATIENCE / 2).acquire().unlock()
+
+    def test_close_inside_an_idempotent_function_of_a_replica_is_quiet(self):
+        c = tenure.start_replica({'cluster': 'memory:'}, read_environment=False)
+        with self.assertNoLogs('tenure', 'WARNING'):
+            self.assertEqual(c.idempotent('s').execute('k', '', lambda attempt: c.close() or b'done'), b'done')
+
+    def test_close_inside_a_block_still_warns_of_another_threads_work(self):
+        c, inside, may_end = tenure.open('memory:'), threading.Event(), threading.Event()
+
+        def work():
+            with c.lock('of another thread'):
+                inside.set()
+                may_end.wait()
+
+        with concurrent.futures.ThreadPoolExecutor() as pool, contextlib.ExitStack() as undo:
+            undo.callback(may_end.set)
+            pool.submit(work)
+            inside.wait()
+            with self.assertLogs('tenure') as logs, c.lock('own'):
+                c.close(0.01)
+        self.assertIn('of another thread', logs.output[0])
+
+
+class CloseAfterAnInterruption(OnCluster):
+    """A process ends right after close(), and its last release or outcome was sent while the members were paused."""
+
+    def assert_close_waits(self, work):
+        closer = self.start(f'''
+            import asyncio, contextlib
+            def until_members_pause(*ignored):
+                print('inside')
+                sys.stdin.readline()
+            c.lock({self.id()!r}).acquire()
+            with contextlib.suppress(SystemExit, asyncio.CancelledError):
+                {work}
+            print('closing')
+            c.close(PATIENCE)
+            os._exit(0)''')
+        self.assertEqual(closer.stdout.readline(), 'inside\n')
+        for member in self.cluster.members.values():
+            member.send_signal(signal.SIGSTOP)
+        try:
+            print(file=closer.stdin, flush=True)
+            self.assertEqual(closer.stdout.readline(), 'closing\n')
+            self.assertRaises(subprocess.TimeoutExpired, closer.wait, 0.3)
+        finally:
+            for member in self.cluster.members.values():
+                member.send_signal(signal.SIGCONT)
+        self.finish(closer)
+        self.assertEqual(self.c.holders(self.id(), timeout=PATIENCE), [])
+
+    def test_close_waits_for_the_release_of_an_interrupted_block(self):
+        self.assert_close_waits('''
+                with c.lock('interrupted'):
+                    until_members_pause()
+                    sys.exit()''')
+
+    def test_close_waits_for_the_release_of_a_cancelled_block(self):
+        self.assert_close_waits('''
+                async def main():
+                    async with c.lock('cancelled'):
+                        until_members_pause()
+                        asyncio.current_task().cancel()
+                        await asyncio.Future()
+                asyncio.run(main())''')
+
+    def test_close_waits_for_the_outcome_of_a_cancelled_caller(self):
+        self.assert_close_waits('''
+                async def pay(attempt):
+                    until_members_pause()
+                    asyncio.current_task().cancel()  # takes effect in the wait for the outcome
+                    return b'paid'
+                asyncio.run(c.idempotent('s').execute_async('k', '', pay))''')
+        self.assertEqual(self.c.idempotent('s').execute('k', '', lambda attempt: b'paid again'), b'paid')
 
 
 class Exit(OnCluster):
