@@ -1,6 +1,6 @@
 """The declarations of tenure/c.h, and conversions to and from its types.
 
-ctypes releases the interpreter's lock during each call. The thread that renews leases runs no Python.
+ctypes releases the interpreter's lock during most calls. The thread that renews leases runs no Python.
 """
 from __future__ import annotations
 
@@ -119,13 +119,20 @@ SIGNATURES = {
     "guard_reserve_start": "cpmmpp",
     "cancel_waits": "cpp", "guard_holds_lock": "bp",
 }
+# These keep the GIL, because they never block, and getting it back among many threads costs far more than they do.
+_QUICK = {"guard_check", "guard_fence", "guard_holds_lock", "guard_lost", "guard_stop", "guard_token", "signal_copy",
+          "signal_free", "signal_queue_pop", "signal_queue_watch"}
 
 # A wheel has its own library.
 _BUNDLED = os.path.join(os.path.dirname(os.path.dirname(__file__)), "_tenure_native", "libtenure_c.so.1")
 try:
-    lib = ctypes.CDLL(_BUNDLED if os.path.exists(_BUNDLED) else "libtenure_c.so.1")
+    _path = _BUNDLED if os.path.exists(_BUNDLED) else "libtenure_c.so.1"
+    lib, _lib_with_gil = ctypes.CDLL(_path), ctypes.PyDLL(_path)
     for _name, _signature in SIGNATURES.items():
         _function = getattr(lib, f"tenure_{_name}")  # the library of an earlier release lacks some functions
+        if _name in _QUICK:
+            _function = getattr(_lib_with_gil, f"tenure_{_name}")
+            setattr(lib, f"tenure_{_name}", _function)
         _function.restype, *_arguments = (_TYPES[letter] for letter in _signature)
         _function.argtypes = _arguments
 except (OSError, AttributeError) as missing:

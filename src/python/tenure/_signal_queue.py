@@ -14,18 +14,17 @@ from ._c import lib
 
 
 class SignalQueue:
-    """Wakes the tasks of one event loop when their C signals fire, through one descriptor. It ends with its loop."""
+    """Tells of many C signals through one descriptor. Call wake() when that is readable."""
 
-    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
+    def __init__(self) -> None:
         descriptor = ctypes.c_int()
         self._handle = _c.make(lib.tenure_signal_queue_free, lib.tenure_signal_queue_new, ctypes.byref(descriptor))
+        self.descriptor = descriptor.value
         self._tags = itertools.count(1)
         self._wakers: dict[int, Callable[[], object]] = {}
-        # The loop would keep the variables of the first task that waits.
-        contextvars.Context().run(loop.add_reader, descriptor.value, self._wake)
 
     def watch(self, signal: object, wake: Callable[[], object], undo: contextlib.ExitStack) -> None:
-        """Calls `wake` on the loop when the signal fires, unless `undo` has ended."""
+        """Has wake() call `wake` once the signal has fired, unless `undo` has ended."""
         own = _c.make(lib.tenure_signal_free, lib.tenure_signal_copy, signal)
         undo.callback(own.free)
         tag = next(self._tags)
@@ -33,7 +32,7 @@ class SignalQueue:
         self._wakers[tag] = wake
         _c.call(lib.tenure_signal_queue_watch, self._handle, own, tag)
 
-    def _wake(self) -> None:
+    def wake(self) -> None:
         while tag := lib.tenure_signal_queue_pop(self._handle):
             if wake := self._wakers.get(tag):
                 wake()
@@ -44,6 +43,11 @@ _queues: weakref.WeakValueDictionary[tuple[int, int], SignalQueue] = weakref.Wea
 
 
 def queue_of(loop: asyncio.AbstractEventLoop) -> SignalQueue:
-    """Raises ResourceExhausted if the loop has none yet, and no descriptor can be opened."""
+    """The queue that wakes the tasks of `loop`. Raises ResourceExhausted if a new one can open no descriptor."""
     key = os.getpid(), id(loop)
-    return _queues.get(key) or _queues.setdefault(key, SignalQueue(loop))
+    if (queue := _queues.get(key)) is None:
+        queue = SignalQueue()
+        # The loop would keep the variables of the first task that waits.
+        contextvars.Context().run(loop.add_reader, queue.descriptor, queue.wake)
+        _queues[key] = queue
+    return queue

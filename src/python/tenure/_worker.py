@@ -11,7 +11,7 @@ import sys
 import threading
 from typing import Any, Callable, Iterator, Sequence, TypeVar, cast
 
-from . import _c, _pool_jobs, errors
+from . import _c, errors
 from ._call_thread import CallThread, on_new_thread
 from ._log import log
 from ._loop_watch import LoopWatch
@@ -24,10 +24,6 @@ running: dict[int, Worker] = {}
 _contexts = itertools.count(1)
 # The worker whose callback this thread or task is in.
 calling: contextvars.ContextVar[Worker | None] = contextvars.ContextVar("tenure", default=None)
-
-# A thread that waits for the GIL wakes every 5 ms. So thousands of them, as at the start of a large group, leave no CPU
-# time to its holder. A thread that waits for a semaphore sleeps.
-_STARTING_THREADS_MAX = 16
 
 Self = TypeVar("Self", bound="Worker")
 
@@ -62,7 +58,6 @@ class Worker:
         self._drain_timeout_ms = _c.milliseconds(drain_timeout)
         self._hold_limit_ms = _c.hold_limit_ms(hold_limit)
         self._calls: set[object] = set()  # one for each block of _busy()
-        self._starting = threading.Semaphore(_STARTING_THREADS_MAX)
         self._closing = False
         self._title = title
         self._on_error = on_error
@@ -180,23 +175,6 @@ class Worker:
         else:
             self._run(self._on_error, error)
 
-    def _work(self, function: _c.Function, guard: Guard, into: int) -> int:
-        """Runs `lead` or `work`, and returns a code for C."""
-        jobs = PoolJobs(self._coordinator)
-        run = self._until_lost(function, jobs) if is_async(function) else function
-        try:
-            with self._busy():
-                failure = self._run(run, guard, under=guard)
-                while threads := jobs.unfinished():  # no cancellation ends them
-                    _pool_jobs.wait(threads, self._notice_of_jobs(guard))
-            return code_for_c(failure, into)
-        finally:
-            guard._give_back()
-
-    def _notice_of_jobs(self, guard: Guard) -> str:
-        """Says what the jobs hold up that the user's function has left in thread pools."""
-        raise NotImplementedError
-
     def _until_lost(self, function: _c.Function, jobs: PoolJobs) -> _c.Function:
         """Wraps an async `lead` or `work`, so that the loss of its guard cancels it."""
         async def run(guard: Guard) -> None:
@@ -227,9 +205,7 @@ class Worker:
         if sys.version_info < (3, 13):
             # A child that a thread of C forks fails at its exit (https://github.com/python/cpython/issues/102512).
             with contextlib.suppress(RuntimeError):  # no thread can be started
-                with self._starting:
-                    ended = on_new_thread(lambda: self._run_here(function, arguments, under))
-                return ended.result()
+                return on_new_thread(lambda: self._run_here(function, arguments, under)).result()
         return self._run_here(function, arguments, under)
 
     def _run_here(self, function: _c.Function, arguments: Sequence[object], under: Guard | None) -> errors.Error | None:

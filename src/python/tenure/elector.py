@@ -4,6 +4,7 @@ import contextlib
 import ctypes
 import threading
 import time
+from concurrent.futures import Future
 from typing import Any, Callable, Iterator
 
 from . import _c, _pool_jobs, _worker, errors
@@ -111,8 +112,21 @@ class Elector(_worker.Worker):
             if handle is not None:
                 handle.free()
 
-    def _notice_of_jobs(self, guard: Guard) -> str:
-        return f"{self._title} cannot hand over its term"
+    def _run_lead(self, lead: _c.Function, term: Guard, into: int) -> int:
+        """Returns a code for C."""
+        jobs = PoolJobs(self._coordinator)
+        run = self._until_lost(lead, jobs) if _worker.is_async(lead) else lead
+        try:
+            with self._busy():
+                failure = self._run(run, term, under=term)
+                while threads := jobs.unfinished():  # no cancellation ends them
+                    self._await_jobs(threads)
+            return _worker.code_for_c(failure, into)
+        finally:
+            term._give_back()
+
+    def _await_jobs(self, jobs: list[Future[Any]]) -> None:
+        _pool_jobs.wait(jobs, f"{self._title} cannot hand over its term")
 
     def _report(self, error: errors.Error) -> None:
         super()._report(error)
@@ -144,7 +158,7 @@ def _lead(context: int, term: int, error: int) -> int:
     if not isinstance(elector, Elector) or elector._lead is None:
         return 0
     with elector._leading:
-        return elector._work(elector._lead, Guard(term), error)
+        return elector._run_lead(elector._lead, Guard(term), error)
 
 
 def _on_start(context: int, term: int, error: int) -> int:
@@ -165,11 +179,11 @@ def _on_start(context: int, term: int, error: int) -> int:
         return 0
     start = elector._on_start
     if _worker.is_async(start):
-        start = _collecting_jobs(start, elector, guard)
+        start = _collecting_jobs(start, elector)
     return _worker.code_for_c(elector._run(start, guard, under=guard, thread=elector._thread), error)
 
 
-def _collecting_jobs(on_start: Callable[[Guard], Any], elector: Elector, term: Guard) -> Callable[[Guard], object]:
+def _collecting_jobs(on_start: Callable[[Guard], Any], elector: Elector) -> Callable[[Guard], object]:
     """`on_stop` typically cancels the task that `on_start` has begun. The term then lasts until its threads end."""
     jobs = PoolJobs(elector._coordinator)
 
@@ -177,7 +191,7 @@ def _collecting_jobs(on_start: Callable[[Guard], Any], elector: Elector, term: G
         jobs.__enter__()
         await on_start(guard)
 
-    elector._until_stopped.callback(lambda: _pool_jobs.wait(jobs.given_up(), elector._notice_of_jobs(term)))
+    elector._until_stopped.callback(lambda: elector._await_jobs(jobs.given_up()))
     elector._until_stopped.callback(jobs.__exit__)
     return start
 

@@ -95,9 +95,11 @@ class Guard:
     def _signal(self, name: str) -> Signal:
         with self._mutex():
             if name not in self._signals:
-                signal = getattr(lib, f"tenure_guard_{name}")(self._guard)
-                self._signals[name] = Signal._following(signal, self._on_seen_invalid)
+                self._signals[name] = self._follow(getattr(lib, f"tenure_guard_{name}")(self._guard))
             return self._signals[name]
+
+    def _follow(self, signal: object) -> Signal:
+        return Signal._following(signal, self._on_seen_invalid)
 
     def _give_back(self) -> None:
         """Ends the use of a borrowed guard. Its signals stay."""
