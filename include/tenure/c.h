@@ -259,10 +259,12 @@ tenure_code tenure_cancel_waits(tenure_coordinator* coordinator, tenure_error** 
 // TENURE_CANCELLED, so first drain your requests. Blocks for up to `limit_ms`.
 //
 // After half of that time, the guards turn invalid, and the error names the work. All that is held
-// then stays held until the work has ended. The same goes for work on the calling thread, which
-// causes no wait and no error. An attempt belongs to the thread that got it. After other errors,
-// others may have to wait until the leases end. With TENURE_FOREVER, the guards turn invalid after
-// 10 s, and the wait goes on.
+// then stays held until the work has ended. After other errors, others may have to wait until the
+// leases end. With TENURE_FOREVER, the guards turn invalid after 10 s, and the wait goes on.
+//
+// It cannot wait for work of the calling thread. It then defers the release in the same way, and
+// returns TENURE_FAILED_PRECONDITION. An attempt belongs to the thread that got it. It does wait
+// for a release or an outcome that tenure_unlock_start or tenure_finish_start has begun.
 tenure_code tenure_shutdown(tenure_coordinator* coordinator, int64_t limit_ms,
                             tenure_error** error);
 // Stops a replica's member at once, and waits for `log`. So free neither a replica nor a
