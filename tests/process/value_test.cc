@@ -96,7 +96,9 @@ TEST_F(ValueCommandTest, ClusterThatIsHeldAtVersion5RefusesEachCall) {
                                                {"value", "list"},
                                                {"value", "set", "v", "a"},
                                                {"watch", "value", "v"}}) {
-    EXPECT_THAT(RunTenure(call, held.endpoints()).err, HasSubstr("machine version 6")) << call[1];
+    const Result refused = RunTenure(call, held.endpoints());
+    EXPECT_THAT(refused.err, HasSubstr("machine version 6")) << call[1];
+    EXPECT_THAT(refused.err, HasSubstr("raise or remove their machine-version-hold")) << call[1];
   }
 }
 

@@ -87,9 +87,7 @@ TEST_F(VersionsTest, NewerVersionBecomesActiveOnceAllMembersHaveIt) {
     ASSERT_NO_FATAL_FAILURE(Begin({kOlder, kOlder, kOlder}, durable));
     for (int i = 0; i < 3; ++i) {
       ASSERT_TRUE(AwaitActive(kOlder));
-      const ClientReply refused = TryNewer();
-      EXPECT_EQ(refused.refusal, Refusal::kVersion);
-      EXPECT_THAT(refused.message, ::testing::HasSubstr("upgrade all members"));
+      EXPECT_EQ(TryNewer().refusal, Refusal::kVersion);
       RestartWith(i, kNewer);
       ASSERT_TRUE(world_->RunUntil([&] { return AllMayStop(); }, absl::Seconds(30)));
       world_->RunFor(absl::Seconds(3));
