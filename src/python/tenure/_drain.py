@@ -6,6 +6,7 @@ still runs has passed its drain timeout, after which its guards are invalid anyw
 """
 from __future__ import annotations
 
+import concurrent.futures
 import contextlib
 import os
 import threading
@@ -20,6 +21,7 @@ from ._worker import Worker
 
 _LOOK_INTERVAL_S = 0.01
 _EXIT_PATIENCE_S = 1
+_LOG_PATIENCE_S = 1
 
 
 class _Drain:
@@ -59,13 +61,14 @@ def close_all(workers: Collection[Worker]) -> None:
         while not has_ended.wait(_LOOK_INTERVAL_S):
             drain.cancel_waits_if_overdue()
 
-    try:
+    with contextlib.ExitStack() as afterwards:
         with contextlib.suppress(RuntimeError):  # no thread can be started
-            on_new_thread(supervise)
+            # The process may end next, and lose the supervisor's warning. The wait has a limit, because a signal
+            # handler that calls close() may have interrupted the holder of the log's lock.
+            afterwards.callback(concurrent.futures.wait, [on_new_thread(supervise)], _LOG_PATIENCE_S)
+        afterwards.callback(has_ended.set)
         for worker in workers:
             worker.close()
-    finally:
-        has_ended.set()
 
 
 def close_at_exit() -> None:
