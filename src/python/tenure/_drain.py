@@ -63,9 +63,10 @@ def close_all(workers: Collection[Worker]) -> None:
 
     with contextlib.ExitStack() as afterwards:
         with contextlib.suppress(RuntimeError):  # no thread can be started
+            supervisor = on_new_thread(supervise)
             # The process may end next, and lose the supervisor's warning. The wait has a limit, because a signal
             # handler that calls close() may have interrupted the holder of the log's lock.
-            afterwards.callback(concurrent.futures.wait, [on_new_thread(supervise)], _LOG_PATIENCE_S)
+            afterwards.callback(lambda: concurrent.futures.wait([supervisor], _LOG_PATIENCE_S))
         afterwards.callback(has_ended.set)
         for worker in workers:
             worker.close()

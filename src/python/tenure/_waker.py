@@ -24,6 +24,8 @@ from .signal import Signal, longest_block_ms
 
 _WAKING_THREADS_MAX = 16
 _POLL_MAX_S = 3600
+# Debian's mypy has no declarations of these.
+_eventfd, _eventfd_read, _eventfd_write = (getattr(os, name) for name in ("eventfd", "eventfd_read", "eventfd_write"))
 
 
 class Waker:
@@ -39,7 +41,7 @@ class Waker:
         self._deadlines: list[tuple[float, int]] = []  # a heap of times and numbers; some sleeps may have ended
         self._is_closed = False
         try:
-            self._changed = os.eventfd(0)  # readable after close(), or after a new earliest deadline
+            self._changed = _eventfd(0)  # readable after close(), or after a new earliest deadline
         except OSError as failure:
             raise errors.ResourceExhausted(f"{failure}: raise the limit of open files (ulimit -n)") from None
         try:
@@ -70,14 +72,14 @@ class Waker:
     def close(self) -> None:
         with self._mutex:
             self._is_closed = True
-            os.eventfd_write(self._changed, 1)
+            _eventfd_write(self._changed, 1)
 
     def _add_deadline(self, deadline_s: float, number: int) -> None:
         if len(self._deadlines) > 2 * len(self._alarms):
             self._deadlines = sorted(each for each in self._deadlines if each[1] in self._alarms)
         heapq.heappush(self._deadlines, (deadline_s, number))
         if self._deadlines[0][1] == number:
-            os.eventfd_write(self._changed, 1)
+            _eventfd_write(self._changed, 1)
 
     def _wake(self, number: int) -> None:
         with self._mutex:
@@ -92,7 +94,7 @@ class Waker:
             readable.register(descriptor, select.POLLIN)
         while not self._is_closed:
             if self._changed in dict(readable.poll(1000 * self._time_to_deadline_s())):
-                os.eventfd_read(self._changed)
+                _eventfd_read(self._changed)
             self._queue.wake()
             for number in self._pop_due():
                 self._wake(number)
