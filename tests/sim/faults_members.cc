@@ -269,8 +269,8 @@ bool Faults::TryDisk(Fault fault, int i) {
 }
 
 // Copies the disk now and rolls it back later. Skips the rollback if any process has ended since
-// the copy, or if this member has led. The other members might then be unable to detect the lost
-// data.
+// the copy, or if this member has counted writes that it may not have reported. The other members
+// might then be unable to detect the lost data.
 bool Faults::RollBackLater(int i) {
   const auto may = [this, i] {
     return scene_.plan.HasDisk(i) && !members_.rollback_pending() && members_.AllVotersUp(i);
@@ -278,7 +278,7 @@ bool Faults::RollBackLater(int i) {
   if (!may()) return false;
   members_.CopyDisk(i);
   Later(UpTo(absl::Seconds(4)), [this, i, may, ended = members_.ended()] {
-    if (!may() || members_.ended() != ended || !members_.FollowedSinceCopy(i)) return;
+    if (!may() || members_.ended() != ended || !members_.OthersKnowWritesSinceCopy(i)) return;
     scene_.timeline.Log(absl::StrCat(members_.name(i), " is killed and starts from an older disk"));
     scene_.marks.Visit("started from an older disk");
     members_.RollBackDisk(i);

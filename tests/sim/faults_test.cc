@@ -33,6 +33,22 @@ TEST(FaultsTest, VoterWithAnOutdatedListIsNotRestartedWhileItsClusterIsOnlyOnADi
   EXPECT_TRUE(members.outdated(2)) << "no cluster is left, and the next one needs equal lists";
 }
 
+// The guarantees exclude that loss (docs/reference/guarantees.md, How older data is found).
+TEST(FaultsTest, FollowerIsNotRolledBackWhileOnlyItKnowsOfACommit) {
+  const Plan plan{.seed = 1, .disks = {Disk::kImage, Disk::kImage, Disk::kImage}};
+  Scene scene(plan, /*verbose=*/false);
+  Members members(scene);
+  members.StartAll();
+  scene.world.RunFor(absl::Seconds(5));
+  ASSERT_GE(members.Leader(), 0);
+  const int follower = (members.Leader() + 1) % 3;
+  members.CopyDisk(follower);
+  EXPECT_TRUE(members.OthersKnowWritesSinceCopy(follower));
+  scene.facts.incarnations[members.id(follower)].commit =
+      scene.facts.incarnations[members.id(members.Leader())].commit + 1;  // as after an offer
+  EXPECT_FALSE(members.OthersKnowWritesSinceCopy(follower));
+}
+
 // Clocks that jump back delay a client's renewals, so its session can expire after the faults.
 TEST(FaultsTest, SlownessIsNotBlamedForLeasesThatWildClocksHaveCost) {
   for (std::uint64_t seed = 1; seed <= (testing::kSanitized ? 1 : 20); ++seed) {

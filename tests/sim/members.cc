@@ -290,7 +290,20 @@ void Members::CopyDisk(int i) {
   machine(i).disk().Copy();
   members_[i]->led_since_copy_ = false;
 }
-bool Members::FollowedSinceCopy(int i) const { return !members_[i]->led_since_copy_; }
+
+bool Members::OthersKnowWritesSinceCopy(int i) const {
+  return !members_[i]->led_since_copy_ && !HasCommittedAlone(i);
+}
+
+bool Members::HasCommittedAlone(int i) const {
+  const auto commit_of = [this](int member) {
+    return scene_.facts.incarnations[id(member)].commit;
+  };
+  for (int other = 0; other < size(); ++other) {
+    if (other != i && running(other) && commit_of(other) >= commit_of(i)) return false;
+  }
+  return true;
+}
 
 void Members::RollBackDisk(int i) {
   last_rolled_back_ = i;
@@ -313,7 +326,7 @@ bool Members::MayDamage(int i) const {
   const Member& member = *members_[i];
   return member.bytes() != nullptr && running(i) && !rollback_pending() && AllVotersUp(i) &&
          !scene_.facts.incarnations[id(i)].leads && !member.led_at_last_durable_ &&
-         member.ended_at_last_durable_ == ended_;
+         member.ended_at_last_durable_ == ended_ && !HasCommittedAlone(i);
 }
 
 void Members::Damage(int i) {

@@ -88,9 +88,10 @@ class Members {
   bool rollback_pending() const;
   // Saves the copy for RollBackDisk.
   void CopyDisk(int i);
-  // True if the member has not led since CopyDisk. The rollback of a leader could go undetected: it
-  // counts its own disk for a commit, and the others may not have learned of its last write.
-  bool FollowedSinceCopy(int i) const;
+  // Whether the other members would detect a rollback to that copy. They might not if the member
+  // has counted its own disk for a commit, and they have not learned of its last write. A leader
+  // does that, and so does a follower that commits by an offer.
+  bool OthersKnowWritesSinceCopy(int i) const;
   // The newest machine version that the member's program supports. SetProgram takes effect at the
   // member's next start.
   std::uint32_t program(int i) const;
@@ -158,6 +159,8 @@ class Members {
   void set_assert_new(bool value) { assert_new_ = value; }
 
  private:
+  // Whether the member has committed an entry that no other member has committed yet.
+  bool HasCommittedAlone(int i) const;
   // The last committed configuration of the newest cluster, or null.
   const raft::Configuration* Committed() const;
   // Whether the cluster survives if the members in `ending` are killed at once.
