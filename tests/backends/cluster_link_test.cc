@@ -390,7 +390,10 @@ class ShortHandedLeaderTest : public ClusterLinkTest {
       } else if (++dials_; member == "a") {
         Greet(link, ViewOf("a", "a"));
       } else if (successors.contains(member)) {
-        Greet(link, ViewOf(member, member, kForeignCluster));
+        ClusterView view = ViewOf(member, member, kForeignCluster);
+        for (raft::Server& each : view.members) each.id.name += suffix_of_names_;
+        view.member = view.leader = member + suffix_of_names_;
+        Greet(link, view);
       } else {
         Close(link, absl::UnavailableError("refused"));
       }
@@ -427,6 +430,7 @@ class ShortHandedLeaderTest : public ClusterLinkTest {
   }
 
   FakeLink* leader_ = nullptr;
+  std::string suffix_of_names_;  // of the members of the other cluster
   int dials_ = 0;
   absl::Duration ask_at_;
   Outcome status_;
@@ -437,6 +441,12 @@ TEST_F(ShortHandedLeaderTest, NewClientGoesToASuccessorAtOneEndpoint) {
   FakeLink* const link = Play({"b"}, absl::Seconds(10));
   ASSERT_NE(link, nullptr);
   EXPECT_EQ(link->address, "b:1");
+}
+
+TEST_F(ShortHandedLeaderTest, NewClientIgnoresAStrangerThatHasOnlyTheAddressOfAMember) {
+  suffix_of_names_ = "-of-another-team";
+  BeginUnserved();
+  EXPECT_EQ(Play({"b"}, absl::Seconds(10)), nullptr);
 }
 
 TEST_F(ShortHandedLeaderTest, ServedClientFollowsANewStartAtMostAddresses) {

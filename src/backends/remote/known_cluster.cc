@@ -139,6 +139,14 @@ bool KnownCluster::MayChooseAgain(Instant now) const {
 // an election, and the one in `view` may be a stranger at a single endpoint.
 bool KnownCluster::IsBetterChoice(const ClusterView& view, bool waited) const {
   if (view.leader.empty()) return false;
+  // A short-handed leader usually serves again, so the client leaves it only for a cluster that has
+  // taken over one of its members, with both name and address.
+  const auto was_member = [this](const raft::Server& each) {
+    return std::ranges::any_of(members_, [&](const raft::Server& earlier) {
+      return earlier.id.name == each.id.name && earlier.address == each.address;
+    });
+  };
+  if (has_seen_leader_ && std::ranges::none_of(view.members, was_member)) return false;
   if (choice_ == Choice::kStored) {
     std::set<std::string> answering;
     for (const auto& [address, answer] : answers_) {
