@@ -34,7 +34,7 @@ class RunningAttempts {
                    });
   }
 
-  // Whether one of the attempts is still running. `ask` sends a read to the leader, and blocks.
+  // Whether one of the attempts is still running. `ask` carries out a read, and blocks.
   // False without an answer, because no outcome can be stored then.
   bool AnyIsLeft(absl::FunctionRef<absl::StatusOr<Reply>(const ListAttempts&)> ask) {
     while (true) {

@@ -61,6 +61,7 @@ class Site {
   Attempt Begin(const std::string& key) const {
     return std::move(client.idempotency("s").Begin(key, "")->attempt);
   }
+  for_testing::VirtualNode& node(int i) const { return *nodes_[i]; }
   int Leader() const { return client.Status()->leader.name[1] - '0'; }
 
   for_testing::World world;
@@ -174,6 +175,26 @@ TEST(RunningAttemptsTest, WaitEndsWhenAnotherVoterIsBack) {
   site.Start(0);
   EXPECT_LT(site.AwaitStop(1), Seconds(7));
   EXPECT_OK(attempt.Complete("paid"));
+}
+
+TEST(RunningAttemptsTest, MemberWaitsAlsoIfAnElectionIsSlow) {
+  Site site(2);
+  Attempt attempt = site.Begin("k");
+  site.world.RunFor(Milliseconds(200));
+  site.world.network().Isolate(site.node(1));
+  site.BeginStop(0);
+  site.world.RunFor(Seconds(3.5));
+  site.world.network().MendAll();
+  site.world.RunFor(Seconds(3));
+  EXPECT_OK(attempt.Complete("paid"));
+  site.AwaitStop(0);
+}
+
+TEST(RunningAttemptsTest, MemberWithoutALeaderOrAnAttemptWaitsOnlyForTheLeadersAgreement) {
+  Site site(2);
+  site.members[1]->Stop();
+  site.BeginStop(0);
+  EXPECT_LT(site.AwaitStop(0), Seconds(3.1));
 }
 
 TEST(RunningAttemptsTest, WaitEndsWhenTheQuorumIsGoneAnyway) {
