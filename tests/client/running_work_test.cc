@@ -462,6 +462,18 @@ TEST_F(ShutdownWithWorkTest, InsideExecuteItWaitsForAnOutcomeThatIsUnderWay) {
   EXPECT_EQ(second_.coordinator.idempotency("s").Get("w")->response, "paid");
 }
 
+TEST_F(ShutdownWithWorkTest, InsideExecuteItDoesNotWaitForItselfIfThatOutcomeIsRefused) {
+  const auto operation = [&](Attempt& attempt) {
+    attempt.Complete(std::string(65 << 10, 'x'), Seconds(5), Quiet);
+    const absl::Duration began = world_.now();
+    EXPECT_EQ(first_.coordinator.Shutdown(Seconds(60)).code(),
+              absl::StatusCode::kFailedPrecondition);
+    EXPECT_LT(world_.now() - began, Seconds(1));
+    return std::string("short");
+  };
+  EXPECT_OK(first_.coordinator.idempotency("s").Execute("w", "", operation));
+}
+
 TEST_F(ShutdownWithWorkTest, InsideTheWorkOfAMembersCoordinatorItFailsToo) {
   EXPECT_OK(member_->coordinator().mutex("w").WithLock([&] {
     EXPECT_THAT(std::string(member_->Shutdown(Seconds(10)).message()),

@@ -321,6 +321,8 @@ void Attempt::Finish(Outcome outcome, std::string response, DurationArg timeout,
                                      : KindOf(answer.status()) != ErrorKind::kUncertain;
     if (refused && progress->has_run && (answer.ok() || absl::IsInvalidArgument(answer.status())))
       progress->too_long = true;
+    if (const auto core = weak.lock(); core && core->work && refused && !progress->has_run)
+      core->work->Rebind();
     if (!refused || progress->attempt.TakeBack() || session == nullptr) return;
     session->Start(progress->EndOf(abandon));
   };

@@ -3,6 +3,7 @@
 #ifndef TENURE_CLIENT_SESSION_RUNNING_WORK_H_
 #define TENURE_CLIENT_SESSION_RUNNING_WORK_H_
 
+#include <atomic>
 #include <memory>
 
 #include "client/session/grant.h"
@@ -18,7 +19,7 @@ class RunningWork {
  public:
   // `thread` runs the function. It is 0 if the work is not bound to a thread.
   RunningWork(const Grant& grant, ThreadNumber thread)
-      : group_(grant.core()->group()->shared_from_this()) {
+      : group_(grant.core()->group()->shared_from_this()), thread_(thread) {
     if (group_->InForkedChild()) return;
     const char* const kind = grant.kind() == GrantKind::kLock ? "the lock " : grant.kind_prefix();
     place_ = group_->work().Add({group_.get(), thread, kind, grant.name()},
@@ -32,21 +33,24 @@ class RunningWork {
   // False if a shutdown has begun first. The function must not run then, because that shutdown may
   // already have released the grant.
   bool may_begin() const { return may_begin_; }
-  void BindToThisThread() {
-    if (!group_->InForkedChild()) group_->work().SetThread(place_, ThisThreadNumber());
-  }
+  void BindToThisThread() { Bind(thread_ = ThisThreadNumber()); }
   // Call it when the release or the outcome starts. The work then ends with the cluster's answer,
   // which needs nothing from the work's thread, so a shutdown on that thread waits for it too.
-  void Unbind() {
-    if (!group_->InForkedChild()) group_->work().SetThread(place_, 0);
-  }
+  void Unbind() { Bind(0); }
+  // Undoes Unbind(), if the cluster has refused the outcome and the function goes on.
+  void Rebind() { Bind(thread_); }
   // It may be repeated. Call it without a mutex held, because it can close sessions.
   void End() {
     if (!group_->InForkedChild()) group_->work().Remove(place_);
   }
 
  private:
+  void Bind(ThreadNumber thread) {
+    if (!group_->InForkedChild()) group_->work().SetThread(place_, thread);
+  }
+
   const std::shared_ptr<const SessionGroup> group_;
+  std::atomic<ThreadNumber> thread_;
   WorkList::Place place_;
   bool may_begin_ = false;
 };

@@ -13,23 +13,30 @@ WorkList::Place WorkList::Add(Entry entry, absl::FunctionRef<bool()> may_begin) 
   return entries_.insert(entries_.end(), std::move(entry));
 }
 
-void WorkList::SetThread(const Place& place, ThreadNumber thread) {
-  const ScopedLock lock(mutex_);
-  if (place.has_value()) (*place)->thread = thread;
-}
-
-void WorkList::Remove(Place& place) {
+template <typename Change>
+void WorkList::Update(Change change) {
   std::list<Waiter> due;
   {
     const ScopedLock lock(mutex_);
-    if (!place.has_value()) return;
-    entries_.erase(*std::exchange(place, std::nullopt));
+    change(entries_);
     for (auto next = waiters_.begin(); next != waiters_.end();) {
       const auto waiter = next++;
       if (!HasLocked(waiter->selection)) due.splice(due.end(), waiters_, waiter);
     }
   }
   for (Waiter& waiter : due) std::move(waiter.then)();
+}
+
+void WorkList::SetThread(const Place& place, ThreadNumber thread) {
+  Update([&](std::list<Entry>& /*entries*/) {
+    if (place.has_value()) (*place)->thread = thread;
+  });
+}
+
+void WorkList::Remove(Place& place) {
+  Update([&](std::list<Entry>& entries) {
+    if (place.has_value()) entries.erase(*std::exchange(place, std::nullopt));
+  });
 }
 
 bool WorkList::Has(const Selection& selection) const {

@@ -43,14 +43,14 @@ class WorkList {
   // Adds the entry if `may_begin` returns true. That function runs under the list's mutex, so no
   // entry can appear after a shutdown has looked at the list.
   Place Add(Entry entry, absl::FunctionRef<bool()> may_begin);
+  // These two run the callbacks that have waited for this entry as their last.
   void SetThread(const Place& place, ThreadNumber thread);
-  // Empties `place`, and runs the callbacks that have waited for this entry as their last.
-  void Remove(Place& place);
+  void Remove(Place& place);  // empties `place`
 
   bool Has(const Selection& selection) const;
   // Names each selected entry, the oldest first.
   std::vector<std::string> Describe(const Selection& selection) const;
-  // Runs `then` once no selected entry is left: inside this call, or inside Remove().
+  // Runs `then` once no selected entry is left: inside this call, SetThread() or Remove().
   void WhenEnded(const Selection& selection, absl::AnyInvocable<void() &&> then);
 
  private:
@@ -60,6 +60,9 @@ class WorkList {
   };
 
   bool HasLocked(const Selection& selection) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // Runs `change` under the mutex, and then the callbacks whose selections have become empty.
+  template <typename Change>
+  void Update(Change change);
 
   mutable AdaptiveMutex mutex_;
   std::list<Entry> entries_ ABSL_GUARDED_BY(mutex_);
