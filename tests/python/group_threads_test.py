@@ -40,7 +40,7 @@ class LargeGroups(OnCluster):
 
     def test_few_threads_compete_for_a_busy_gil(self):
         """A thread that waits for the GIL wakes every 5 ms, and thousands of them stall the machine."""
-        member = self.start_group(128, 0.1, 'with_gil = ctypes.PyDLL(None); with_gil.write(1, b"busy\\n", 5); '
+        member = self.start_group(160, 0.1, 'with_gil = ctypes.PyDLL(None); with_gil.write(1, b"busy\\n", 5); '
                                             'with_gil.getchar()')
         self.assertEqual(member.stdout.readline(), 'busy\n')
         before = sleeps_by_thread(member.pid)
@@ -49,10 +49,24 @@ class LargeGroups(OnCluster):
             return [count - before.get(thread, 0) for thread, count in sleeps_by_thread(member.pid).items()]
         processes.until(lambda: max(growths()) > 100, lambda: 'a thread that waits for the GIL')
         self.assertLess(sum(growth > 10 for growth in growths()), 64)
-        self.assertEqual(self.finish(member).splitlines()[-1], '128')
+        self.assertEqual(self.finish(member).splitlines()[-1], '160')
 
 
-class Waits(OnMemory):
+class Starts(OnMemory):
+    def test_slow_start_of_one_thread_delays_no_other(self):
+        all_start, began = threading.Barrier(4), queue.Queue()
+
+        def start_slowly(function, start=tenure.group.on_new_thread):
+            all_start.wait(PATIENCE)
+            return start(function)
+
+        with mock.patch('tenure.group.on_new_thread', start_slowly):
+            with self.c.work_group('g', lambda own: began.put(own.number) or own.await_stop(), partitions=4):
+                self.assertCountEqual([began.get(timeout=PATIENCE) for _ in range(4)], range(4))
+
+
+@mock.patch('tenure.group._UNPACED_PARTITIONS_MAX', 0)
+class PacedWaits(OnMemory):
     def test_short_timeout_passes_beside_a_long_one(self):
         answers, sleeps = queue.Queue(), threading.Event()
 

@@ -3,7 +3,8 @@
 A thread that waits for the GIL wakes every 5 ms. Thousands of such threads leave no CPU time to the GIL's holder, or to
 the renewal of the lease. That would happen when the signals of all partitions fire together, as at close(), and when
 their timeouts pass while the GIL is busy. So these threads sleep on a lock without a timeout, and the Waker wakes the
-next one only when an earlier one has got the GIL.
+next one only when an earlier one has got the GIL. That adds a delay when the GIL is busy, so small groups have
+no Waker.
 """
 from __future__ import annotations
 
@@ -15,6 +16,7 @@ import os
 import select
 import threading
 import time
+from typing import Callable
 
 from . import _c, errors
 from ._c import Duration, lib
@@ -120,8 +122,8 @@ class Waker:
 class PacedSignal(Signal):
     """A signal whose blocking waits go through a Waker."""
 
-    def __init__(self, signal: object, waker: Waker) -> None:
-        self._handle = _c.make(lib.tenure_signal_free, lib.tenure_signal_copy, signal)
+    def __init__(self, signal: object, waker: Waker, on_seen: Callable[[], object]) -> None:
+        self._handle, self._on_seen = _c.make(lib.tenure_signal_free, lib.tenure_signal_copy, signal), on_seen
         self._waker = waker
 
     def wait(self, timeout: Duration = None) -> bool:

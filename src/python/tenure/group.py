@@ -1,5 +1,6 @@
 from __future__ import annotations
 
+import _thread
 import concurrent.futures
 import contextlib
 import ctypes
@@ -17,6 +18,9 @@ from ._waker import PacedSignal, Waker
 from .guard import Guard
 from .signal import Signal, address_of
 
+_UNPACED_PARTITIONS_MAX = 128  # so many threads may wake together (_waker.py)
+_STARTING_THREADS_MAX = 16
+
 
 class Partition(Guard):
     """The ownership of one partition. `number` is from 0 to `partitions` - 1."""
@@ -27,7 +31,9 @@ class Partition(Guard):
         self._waker = waker
 
     def _follow(self, signal: object) -> Signal:
-        return super()._follow(signal) if self._waker is None else PacedSignal(signal, self._waker)
+        if self._waker is None:
+            return super()._follow(signal)
+        return PacedSignal(signal, self._waker, self._on_seen_invalid)
 
     def _end(self, failure: errors.Error | None) -> None:
         """Frees the guard, which this object owns."""
@@ -71,7 +77,9 @@ class WorkGroup(_worker.Worker):
             on_start=_START, on_error=self._error_callback(), context=self._context, hold_limit_ms=self._hold_limit_ms,
             grace_ms=_c.milliseconds(grace))
         thread = threading.Thread(target=self._be_member, args=(coordinator, _c.slice_of(group), options), daemon=True)
-        self._waker = None if is_async else Waker()
+        self._starting = threading.Semaphore(_STARTING_THREADS_MAX)
+        is_large = min(partitions, partitions_max) > _UNPACED_PARTITIONS_MAX
+        self._waker = Waker() if is_large and not is_async else None
         _worker.running[self._context] = self
         try:
             thread.start()
@@ -119,12 +127,27 @@ class WorkGroup(_worker.Worker):
                 self._report(failure)
             self._end_work(partition, failure)
 
-        try:
-            on_new_thread(work)
-        except RuntimeError as refusal:
+        def refuse(refusal: RuntimeError) -> None:
             self._end_work(partition, errors.ResourceExhausted(
                 f"partition {partition.number} got no thread ({refusal}): raise the limit of threads, lower "
                 "partitions_max, or make `work` an `async def`"))
+
+        def start() -> None:
+            try:
+                on_new_thread(work)
+            except RuntimeError as refusal:
+                refuse(refusal)
+            finally:
+                self._starting.release()
+
+        # Thread.start() waits until the new thread has got the GIL, which takes long if other partitions compute. So
+        # short-lived threads, whose own start waits for nothing, make several of these calls at once.
+        self._starting.acquire()
+        try:
+            _thread.start_new_thread(start, ())
+        except RuntimeError as refusal:
+            self._starting.release()
+            refuse(refusal)
 
     def _start_task(self, partition: Partition) -> None:
         assert self._loop is not None
