@@ -9,6 +9,7 @@ import unittest
 import asgiref.sync
 import django
 import django.test
+import sqlalchemy.ext.hybrid
 import sqlalchemy.orm
 import tenure.testing
 from django.conf import settings
@@ -24,6 +25,8 @@ class Row(sqlalchemy.orm.declarative_base()):
     __tablename__ = 't'
     id = sqlalchemy.Column(sqlalchemy.Integer, primary_key=True)
     n = sqlalchemy.Column(sqlalchemy.Integer)
+    twice = sqlalchemy.ext.hybrid.hybrid_property(lambda row: 2 * row.n)
+    double = sqlalchemy.orm.synonym('twice')  # SQLAlchemy fails to tell the history of this attribute
 
 
 class Watched:
@@ -124,7 +127,7 @@ class DjangoCases(Watched):
         self.check_with_token(False, [
             lambda token: write(f'INSERT INTO t VALUES ({token})'),
             lambda token: write('INSERT INTO t VALUES (%s)', token),
-            lambda token: write('INSERT INTO t VALUES (%s)', f'{{"fence": {token}}}'),
+            lambda token: write('INSERT INTO t VALUES (%s)', str(token)),
             lambda token: connection.cursor().executemany('INSERT INTO t VALUES (%s)', [(1,), (token,)]),
             lambda token: (compare(token), write()), lambda token: (write(), compare(token)),
             lambda token: (compare(token), write_in_savepoint(False), write())], transaction.atomic)
@@ -138,6 +141,7 @@ class DjangoCases(Watched):
         self.check_with_token(True, [
             lambda token: write(), lambda token: write(f'INSERT INTO t VALUES ({token}0)'),
             lambda token: write(f'INSERT INTO t SELECT 1 AS n{token}'),
+            lambda token: write('INSERT INTO t VALUES (%s)', f'a deposit with the token {token}'),
             lambda token: (fence_in_failed_savepoint(token), write())], transaction.atomic)
 
     def test_token_of_one_lock_allows_nothing_for_another(self):

@@ -155,13 +155,20 @@ def _is_unflushed(state: Any) -> bool:
     session, row = state.session, state.obj()
     if session is None or row is None:
         return False
-    return bool(state.pending or row in session.deleted or (state.persistent and session.is_modified(row)))
+    return bool(state.pending or row in session.deleted or (state.persistent and _is_modified(state)))
+
+
+def _is_modified(state: Any) -> bool:
+    """Session.is_modified() also asks synonyms, and fails for the synonym of a hybrid property."""
+    stored = itertools.chain(state.mapper.column_attrs, state.mapper.relationships)
+    return bool(state.modified) and any(state.attrs[each.key].history.has_changes() for each in stored)
 
 
 def _new_values(state: Any) -> list[object]:
     """What the next flush will send for a row. An attribute can be a SQL expression with values inside."""
     sqlalchemy = sys.modules["sqlalchemy"]
-    values = [value for each in state.attrs for value in each.history.added or ()]
+    columns = [state.attrs[each.key] for each in state.mapper.column_attrs]
+    values = [value for each in columns for value in each.history.added or ()]
     expressions = [each for each in values if isinstance(each, sqlalchemy.sql.ClauseElement)]
     parts = itertools.chain.from_iterable(map(sqlalchemy.sql.visitors.iterate, expressions))
     return values + [each.value for each in parts if isinstance(each, sqlalchemy.sql.expression.BindParameter)]

@@ -9,12 +9,19 @@ from typing import Collection, Mapping
 _NUMBER = re.compile(r"(?<![\w$])[0-9]+(?!\w)")
 
 
+def is_in_statement(sql: str, tokens: Collection[int]) -> bool:
+    return any(str(each) in sql and str(each) in _NUMBER.findall(sql) for each in tokens)
+
+
 def has_token(value: object, tokens: Collection[int]) -> bool:
-    """`value` is a statement, its parameters, or the value of a column."""
+    """`value` is a statement's parameters, or the value of a column.
+
+    A longer text that only mentions the token, such as a message for a table of logs, fences nothing.
+    """
     if isinstance(value, (int, float, decimal.Decimal)):
         return not isinstance(value, bool) and value in tokens
     if isinstance(value, str):
-        return any(str(each) in value and str(each) in _NUMBER.findall(value) for each in tokens)
+        return value in map(str, tokens)
     if isinstance(value, bytes):
         return has_token(value.decode("latin-1"), tokens)
     if isinstance(value, Mapping):

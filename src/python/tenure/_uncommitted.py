@@ -16,7 +16,7 @@ from concurrent.futures import Future
 from typing import Any, Callable, Collection, Iterable
 
 from ._pool_jobs import current_job
-from ._tokens import has_token
+from ._tokens import has_token, is_in_statement
 
 # A quoted name, or else a literal or a comment.
 _QUOTED = re.compile(r"""("[^"]*")|'[^']*'|\$(\w*)\$.*?\$\2\$|--[^\n]*|/\*.*?\*/""", re.DOTALL)
@@ -120,7 +120,9 @@ def note_statement(transaction: object, is_open: Callable[[], bool], sql: object
         journal = watch.sources.get(transaction)
         if not isinstance(journal, Journal):
             journal = watch.sources[transaction] = Journal(transaction, is_open)
-        journal.note(sql, changed_no_row, sends_token=bool(watch.tokens) and has_token([sql, parameters], watch.tokens))
+        tokens = watch.tokens
+        sends_token = bool(tokens) and (is_in_statement(sql, tokens) or has_token(parameters, tokens))
+        journal.note(sql, changed_no_row, sends_token)
 
 
 def note_fence(token: int) -> None:
