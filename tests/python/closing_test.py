@@ -2,6 +2,7 @@
 import asyncio
 import concurrent.futures
 import contextlib
+import contextvars
 import queue
 import select
 import signal
@@ -188,6 +189,33 @@ class BlocksThatOutlastClose(unittest.TestCase):
                         look(guard)
                 self.assertTrue(raised.exception.ownership_lost)
 
+    def test_function_that_has_seen_its_attempt_invalid_inside_a_block_stores_no_success(self):
+        def pay_all(attempt):
+            with c.lock('payroll'):
+                self.close_past_its_limit(c)
+                with contextlib.suppress(tenure.Error):
+                    look(attempt)
+            return b'half paid'
+
+        for name, look in self.looks().items():
+            with self.subTest(name), self.coordinator() as c:
+                self.assertRaises(tenure.Aborted, c.idempotent('s').execute, 'k', '', pay_all)
+                self.assertEqual(self.other.idempotent('s').execute('k', '', lambda _: b'all paid'), b'all paid')
+
+    def test_block_that_has_seen_the_guard_of_another_lock_invalid_raises(self):
+        with self.coordinator() as c, self.assertRaises(tenure.Aborted), c.lock('a'):
+            beside = c.lock('b').acquire()
+            self.close_past_its_limit(c)
+            self.assertFalse(beside.valid)
+
+    def test_guard_that_was_invalid_earlier_or_is_seen_by_other_work_fails_no_block(self):
+        with self.coordinator() as c, c.lock('a'):
+            released, beside = c.lock('b').acquire(), c.lock('c').acquire()
+            released.unlock()
+            self.assertFalse(released.valid)
+            self.close_past_its_limit(c)
+            self.assertFalse(contextvars.Context().run(lambda: beside.valid))
+
     def test_block_whose_lock_is_lost_raises_although_it_has_not_looked(self):
         with self.coordinator() as c, self.assertRaises(tenure.Error) as raised, c.lock('a'):
             self.state.lose_lock('a')
@@ -208,7 +236,7 @@ class CloseInsideWork(OnCluster):
         with self.assertNoLogs('tenure'), c.lock('block'):
             handle = c._get()
             c.close()
-            self.assertFalse(beside.valid)
+            self.assertFalse(contextvars.Context().run(lambda: beside.valid))  # unseen by the block
             self.assertRaises(tenure.Aborted, self.c.lock('beside the block', wait=0).acquire)
             with self.assertRaises(tenure.FailedPrecondition):  # the answer that close() has kept to itself
                 tenure._c.call(tenure._c.lib.tenure_shutdown, handle, 1000)

@@ -98,8 +98,9 @@ class Hold:
         return errors.FailedPrecondition(
             f"the block for the lock {self.name.text()!r} has left writes to a later commit, so the next holder would "
             "not see them. Commit inside the block: under Django's ATOMIC_REQUESTS, the view needs "
-            "@transaction.non_atomic_requests. Or fence the writes, by sending guard.token in the same transaction. If "
-            "the lock guards something else, such as another service, give lock() allow_uncommitted=True")
+            "@transaction.non_atomic_requests. Or fence the transaction with guard.token before its first read, as "
+            "tenure.postgres.fence does (docs/use/fencing.md). If the lock guards something else, such as another "
+            "service, give lock() allow_uncommitted=True")
 
     def note_token_read(self, token: int) -> None:
         if self._watch is not None and token not in self._watch.tokens:
@@ -118,6 +119,11 @@ class Hold:
 
     def note_seen_invalid(self) -> None:
         self._is_seen_invalid = True
+
+    def note_guard_seen_invalid(self) -> None:
+        """Its own guard counts on any thread, and also for the other blocks around that call."""
+        self.note_seen_invalid()
+        _own_holds.note_seen_invalid()
 
     def loss_for_block(self) -> errors.Error | None:
         """close() only makes the guard invalid. That fails a block only if it may have stopped halfway for it."""

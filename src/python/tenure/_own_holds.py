@@ -56,6 +56,18 @@ def add(hold: Hold) -> None:
     caller.holds[name] = [each for each in caller.holds.get(name, ()) if each.is_held] + [hold]
 
 
+def note_seen_invalid() -> None:
+    """The program has found some guard invalid, such as that of its attempt, and may stop halfway for that reason.
+
+    If the blocks around this call are invalid too, as after close(), they must then fail.
+    """
+    caller = _current.get(None)
+    for holds in list(caller.holds.values()) if caller is not None else []:
+        for hold in holds:
+            if hold.is_held and hold.is_in_block and hold.loss() is not None:
+                hold.note_seen_invalid()
+
+
 class UnlessNested(Generic[Options]):
     """Gives the options for a request. If that would wait for its own caller, they only try, and a failure is refused.
 

@@ -4,7 +4,7 @@ import ctypes
 import typing
 from typing import Callable
 
-from . import _c, errors
+from . import _c, _own_holds, errors
 from ._c import Duration, lib
 from .signal import Signal
 
@@ -16,7 +16,7 @@ class Guard:
     fence: The number to send instead under a shared lock. For other guards it is the token.
     """
 
-    def __init__(self, guard: object, on_seen_invalid: Callable[[], object] | None = None) -> None:
+    def __init__(self, guard: object, on_seen_invalid: Callable[[], object] = _own_holds.note_seen_invalid) -> None:
         self.token: int = lib.tenure_guard_token(guard)
         self.fence: int = lib.tenure_guard_fence(guard)
         self._guard = guard  # None when the library has taken it back
@@ -67,7 +67,7 @@ class Guard:
 
     def _tell(self, is_valid: bool) -> bool:
         """Every answer about the guard's validity passes through here on its way to the program."""
-        if not is_valid and self._on_seen_invalid is not None:
+        if not is_valid:
             self._on_seen_invalid()
         return is_valid
 

@@ -41,7 +41,7 @@ class LockGuard(Guard):
         token, fence = _ForFencing(), _ForFencing()
 
     def __init__(self, hold: Hold) -> None:
-        super().__init__(hold.guard, hold.note_seen_invalid)
+        super().__init__(hold.guard, hold.note_guard_seen_invalid)
         self._hold = hold
 
     def reserve(self, lasts: Duration, timeout: Duration = 5) -> None:
