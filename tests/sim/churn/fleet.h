@@ -37,7 +37,7 @@ struct Pod {
   std::shared_ptr<client_internal::ReplicaBoard> board;
   Coordinator coordinator;
   std::shared_ptr<Volunteering> volunteering;
-  std::unique_ptr<Member> member;
+  std::unique_ptr<tenure::Member> member;
   std::optional<absl::Status> member_stopped;
   std::optional<absl::Duration> stop_at;  // the end of its shutdown
   bool stopped_as_member = false;
