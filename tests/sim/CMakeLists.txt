@@ -40,6 +40,6 @@ if(TARGET CLI11::CLI11)
   set_target_properties(tenure_sim PROPERTIES EXCLUDE_FROM_ALL ON)
   tenure_script_test(tenure_sim.program COMMAND bash program_test.sh $<TARGET_FILE:tenure_sim> DEPS tenure_sim)
 endif()
-tenure_test(sim_test SOURCES sim_test.cc faults_test.cc churn/volunteers_test.cc
+tenure_test(sim_test SOURCES sim_test.cc faults_test.cc churn/volunteers_test.cc succession/judge_test.cc
   DEPS tenure_sim_kit tenure_sim_scenarios NO_THREADS)
 set_target_properties(tenure_sim_kit PROPERTIES EXCLUDE_FROM_ALL ON)

@@ -18,8 +18,9 @@ void Judge::Granted(Grant grant) {
   for (std::size_t i = 0; grant.token <= highest_ && i < later; ++i) {
     const Grant& other = grants_[i];
     if (other.token < grant.token) continue;
-    if (other.arrived < grant.asked || (valid && other.name == grant.name))
-      conflicts_.push_back({false, i, later});
+    const bool is_order_certain = other.arrived < grant.asked;
+    if (is_order_certain || (valid && other.name == grant.name))
+      conflicts_.push_back({false, i, later, is_order_certain});
   }
   highest_ = std::max(highest_, grant.token);
   held_.push_back(later);
@@ -60,8 +61,12 @@ void Judge::Decide() {
     const Grant& earlier = grants_[conflict.earlier];
     const Grant& later = grants_[conflict.later];
     const ClusterId a = ClusterOf(earlier.token), b = ClusterOf(later.token);
+    // A paused client can get a grant that its cluster made before the next cluster began. Such a
+    // grant only seems later, and what it really shows is two holders.
+    const bool shows_two_holders =
+        conflict.both_valid || (!conflict.is_order_certain && excuses.ForClusters(a, b) == nullptr);
     Report(conflict.both_valid ? "holders" : "tokens",
-           conflict.both_valid ? excuses.ForHolders(a, b) : excuses.ForOrder(a, b),
+           shows_two_holders ? excuses.ForHolders(a, b) : excuses.ForOrder(a, b),
            absl::StrFormat("%s gets %s from %s with token %d, %s %s %s from %s with token %d",
                            later.client, later.name, NameOf(b), later.token,
                            conflict.both_valid ? "while" : "after",

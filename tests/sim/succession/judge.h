@@ -55,6 +55,7 @@ class Judge {
   struct Conflict {
     bool both_valid = false;  // otherwise the token fell
     std::size_t earlier = 0, later = 0;
+    bool is_order_certain = true;  // otherwise it follows only from there being one holder
   };
 
   ClusterId ClusterOf(Revision token) const;
