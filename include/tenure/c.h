@@ -249,9 +249,9 @@ tenure_code tenure_check_ready(tenure_coordinator* coordinator, int64_t timeout_
                                bool* passes_probe, tenure_error** error);
 
 // Takes the first step of tenure_shutdown, and returns at once: it cancels all waits, and fires the
-// stop signals. Later locks, campaigns and operations end with TENURE_CANCELLED, but all that is
-// held stays valid. Call it before you join threads of your own that may be waiting for a lock, and
-// call tenure_shutdown afterwards.
+// stop signals. Later locks, campaigns and operations end with TENURE_CANCELLED. It releases
+// nothing, but the stop signal of a term or a partition starts its drain timeout. Call it before
+// you join threads of your own that may be waiting for a lock, and call tenure_shutdown afterwards.
 tenure_code tenure_cancel_waits(tenure_coordinator* coordinator, tenure_error** error);
 // Cancels all waits, fires the stop signals, and waits for running work. That is each term with a
 // callback, each partition, each attempt and each `scoped` lock. Then it releases all that is held,

@@ -184,7 +184,8 @@ class Replica {
   //   log warns of that.
   // - With disks, some get kUnavailable, because they take the majority away. All stored data
   //   stays. Those members first wait for the operations that other processes were running, so that
-  //   their outcomes can be stored (Member::Leave).
+  //   their outcomes can be stored (Member::Leave). That wait has a limit, and an operation that
+  //   outlasts it cannot store its outcome.
   absl::Status Shutdown(
       DurationArg limit = absl::Seconds(20), absl::FunctionRef<void()> finish = [] {});
 

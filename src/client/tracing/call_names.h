@@ -19,8 +19,8 @@ class CallName {
   explicit CallName(const Operation& operation);
 
   std::string ForTracer() const;  // CallBegin::name
-  // It has the beginning of a key's UniqueKey() in place of the key, because whoever knows a key
-  // may be able to fetch its outcome.
+  // An idempotency key can be enough to fetch its stored outcome. So this name replaces the key by
+  // the first digits of its UniqueKey().
   std::string ForLog() const;
 
  private:
